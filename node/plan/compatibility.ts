@@ -13,6 +13,7 @@ const RELEASED = {
   requests: 500,
   thresholds: 100,
   protocols: ["http", "grpc", "socket", "mqtt"],
+  schemes: /^(?:https?|tcp|tls|udp|mqtts?):/,
   selectorTags: ["scenario", "name"],
 };
 
@@ -45,6 +46,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
   if (plan.script !== undefined) return yield "a k6 script";
   for (const key of ["files", "setup", "teardown", "tls", "proxy", "hosts", "observe"] as const)
     if (plan[key] !== undefined) yield key;
+  if (plan.targets.some((target) => !RELEASED.schemes.test(target))) yield "a target with a new scheme";
   if (thresholds.some(({ metric }) => metric === ITERATION_FAILED)) yield `a threshold on ${ITERATION_FAILED}`;
   yield* plan.newSyntax ?? [];
   if (thresholds.some(({ level }) => level !== undefined)) yield "a threshold with a level";
@@ -60,6 +62,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
   }
   for (const { step } of requests) {
     if (step.tags !== undefined) yield "tags";
+    yield* step.newSyntax ?? [];
     if (!RELEASED.protocols.includes(step.protocol)) yield `${step.protocol} steps`;
   }
   yield* thresholds.flatMap(refusedSelector);

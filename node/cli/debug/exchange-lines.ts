@@ -6,6 +6,7 @@ import { decompressed } from "../../load/protocols/http/content-coding.ts";
 import { METHODS_WITH_BODY } from "../../load/protocols/http/grammar.ts";
 import { reasonOfStatus } from "../../load/protocols/http/response-text.ts";
 import { withUserAgent } from "../../load/protocols/http/user-agent.ts";
+import { fillerOf } from "../../load/protocols/socket/filler.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Protocol } from "../../plan/types.ts";
 import { bodyLines, type Style } from "./body-lines.ts";
@@ -13,7 +14,8 @@ import { bodyLines, type Style } from "./body-lines.ts";
 const NO_BODY = Buffer.alloc(0);
 
 export function requestLines(protocol: Protocol, request: PreparedRequest, style: Style): string[] {
-  const body = startOf(request.body);
+  const sizeBytes = request.message?.sizeBytes;
+  const body = sizeBytes === undefined ? startOf(request.body) : fillerOf(sizeBytes);
   const [start, fields] = requestHeadOf(protocol, request, body.length);
   return messageLines(style.masking.text(start), fields, bodyLines(body, style), style);
 }
@@ -33,9 +35,12 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
       return [`gRPC ${origin}${path}`, withUserAgent(headers)];
     case "socket":
       return [`send ${bodyBytes} bytes to ${origin}`, []];
-    case "mqtt": {
-      const settings = Object.entries(request.message!.mqtt!).flatMap(([name, value]) => [name, String(value)]);
-      return [`publish to ${origin}`, settings];
+    default: {
+      const { mqtt, settings, values } = request.message ?? {};
+      const fields = Object.entries({ ...settings, ...values, ...mqtt }).filter(
+        ([, value]) => typeof value !== "object",
+      );
+      return [`${method.toLowerCase()} to ${origin}${path}`, [...fields.flat().map(String), ...headers]];
     }
   }
 }
@@ -54,8 +59,7 @@ export function responseLines(protocol: Protocol, exchange: Exchange, style: Sty
       // Without a message, the sample is the status message or the error page of a proxy.
       return messageLines(code, headers, body.length > 0 ? body : bodyLines(exchange.sample(), style), style);
     }
-    case "socket":
-    case "mqtt":
+    default:
       return body;
   }
 }

@@ -82,8 +82,10 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
 }
 
 /** Returns the metrics that a plan has besides the built-in ones, whether or not they were recorded. */
-function declaredBy({ script, observe }: Plan): DeclaredMetrics {
+function declaredBy(plan: Plan): DeclaredMetrics {
+  const { script, observe } = plan;
   return new Map([
+    ...requestsOf(plan).flatMap(({ step }) => Object.entries(step.records ?? {})),
     ...(script === undefined ? [] : [...Object.entries(script.metrics), ...SCRIPT_METRICS]),
     ...(observe === undefined ? [] : OBSERVED_METRICS),
   ]);

@@ -16,9 +16,9 @@ import type {
 import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
-import { PROTOCOLS } from "../../plan/protocols/protocols.ts";
+import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
-import { type DeclaredMetrics, type MetricName, METRICS } from "../../plan/syntax/thresholds.ts";
+import { type DeclaredMetrics, METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
@@ -173,9 +173,7 @@ export class Readings {
 
 /** gRPC calls and messages count as ordinary requests, but a metric that protocols claim counts only theirs. */
 function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
-  const protocols = Object.entries(PROTOCOLS)
-    .filter(([, { metrics }]) => metrics.includes(metric as MetricName))
-    .map(([name]) => name);
+  const protocols: string[] = protocolsFor(metric);
   return protocols.length === 0 ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
 }
 

@@ -2,7 +2,7 @@
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
-import type { MqttSettings } from "../../plan/types.ts";
+import type { MessageSettings } from "../../plan/types.ts";
 import type { Network } from "./network.ts";
 import type { Body } from "./request-body.ts";
 
@@ -68,8 +68,8 @@ export interface PreparedRequest {
   readonly rpc?: Rpc;
   /** The status check of a gRPC call accepts these codes. */
   readonly expectedCodes?: readonly number[] | undefined;
-  /** The settings of a TCP, UDP or MQTT message, with all templates rendered. */
-  readonly message?: { readonly awaitsReply: boolean; readonly mqtt?: MqttSettings };
+  /** The settings of a step that is no plain HTTP request, with all templates rendered. */
+  readonly message?: MessageSettings;
 }
 
 /** The durations of the phases of opening a connection. */

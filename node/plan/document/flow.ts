@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import { LIMITS } from "../defaults.ts";
-import { DEFINITIONS, PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
+import { PROTOCOLS, definitionOf, stepSchemas } from "../protocols/protocols.ts";
 import { HTTP } from "../schema/http.ts";
 import { AUTH, QUERY } from "../schema/parameters.ts";
 import { COMMON_KEYS, headers } from "../schema/step.ts";
@@ -35,7 +35,7 @@ function schemaOf(step: Record<string, unknown>): Schema {
 
 const STEP: Schema = choice(
   DESCRIPTION,
-  () => [...DEFINITIONS.map(({ schema }) => schema), ...Object.values(controlSchemas())],
+  () => [...stepSchemas(), ...Object.values(controlSchemas())],
   (input) => (isMap(input) ? schemaOf(input) : PROTOCOLS.http.schema),
 );
 

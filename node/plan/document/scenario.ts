@@ -1,7 +1,7 @@
 // Defines the schema of a scenario: its executor, and what its iterations do.
 
 import { LIMITS } from "../defaults.ts";
-import { MQTT_LOGIN } from "../protocols/mqtt.ts";
+import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { HTTP } from "../schema/http.ts";
 import { SCRIPT_SCENARIO } from "../schema/script.ts";
@@ -50,7 +50,7 @@ const TIMES = {
 
 const WITH_FLOW = {
   ...TIMES,
-  mqtt: optional(MQTT_LOGIN),
+  ...SCENARIO_SETTINGS,
   tags: optional(tags("Tags for the results of all steps. The values are templates, and a step's own tag wins.")),
   weight: optional(
     leaf(readWeight, { const: 1 }, "Only 1 is accepted. Scenarios are not weighted, because each has its own rate."),

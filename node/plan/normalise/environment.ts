@@ -1,6 +1,7 @@
 // Fills in `{{ env.NAME }}` where a plan has a setting such as a target or a rate. In templates the reference stays, and
 // its value is kept under the document's `env`, so that the value is escaped like any other and never read as a template.
 
+import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
@@ -24,9 +25,9 @@ export function missingVariable(name: string): string {
 
 const REFERENCE = /\{\{\s*env\.([A-Za-z_]\w*)\s*\}\}/g;
 const OF_PLAN = ["target", "start", "onMinority", "precision", "tls", "proxy", "hosts", "observe", "thresholds"];
-const OF_STEP = ["timeout", "think", "to", "qos", "bodyFile"];
+const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
 /** The other keys of a scenario are settings. */
-const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "mqtt", "defaults"];
+const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */
 function* settingsOf(document: Values): Generator<readonly [unknown, Path, readonly string[]]> {

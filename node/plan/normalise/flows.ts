@@ -1,6 +1,7 @@
 // Converts all flows of a document in the order in which they run: setup, the scenarios, and teardown.
 
-import type { PlacedTemplate, StepContext, Written } from "../protocols/protocol.ts";
+import { type PlacedTemplate, type StepContext, type Written, templatesOfSettings } from "../protocols/protocol.ts";
+import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
@@ -102,8 +103,9 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
   };
   const vuSetup = normaliseFlow(written["vuSetup"], [...path, "vuSetup"], context);
   const readByVu = takeUniqueTables(data, context.variables);
-  // The MQTT login may use what vuSetup defines. Every publish step renders it, so it counts as read by the flow.
-  context.variables.checkTemplates(new Map(placed("mqtt")).values(), true);
+  // A broker's login may use what vuSetup defines. Every step renders it, so it counts as read by the flow.
+  const logins = Object.keys(SCENARIO_SETTINGS).flatMap((key) => templatesOfSettings(scenario[key], [...path, key]));
+  context.variables.checkTemplates(logins, true);
   const flow = normaliseFlow(written["flow"], [...path, "flow"], {
     ...context,
     isStrict: false,

@@ -2,7 +2,7 @@
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
-import { readTarget, usesKey } from "../protocols/protocols.ts";
+import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { Protos } from "../schema/protos.ts";
@@ -29,7 +29,9 @@ type Values = Readonly<Record<string, unknown>>;
 /** These keys of a scenario are errors if none of its steps uses them. */
 const ONLY_FOR_SOME_STEPS = [
   ["connections", "is only for flows with send or publish steps; for requests, use maxVUs and http"],
-  ["mqtt", "is only for flows with a publish step"],
+  ...Object.keys(SCENARIO_SETTINGS).map(
+    (key) => [key, `is only for flows with a publish step or a subscribe step whose target is ${key}://`] as const,
+  ),
 ] as const;
 
 export interface Normalised {

@@ -1,6 +1,7 @@
 // Converts the keys of a document that apply to the whole run: its files, script, connection settings and observer.
 
 import { DEFAULTS } from "../defaults.ts";
+import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
@@ -43,6 +44,7 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
     const hasGroups = writtenSteps(document).some(([, step]) => step["group"] !== undefined);
     return new Map([
       [ITERATION_FAILED, "rate"],
+      ...writtenSteps(document).flatMap(([, step]) => Object.entries(definitionOf(step)?.records?.(step) ?? {})),
       ...(observe === undefined ? [] : OBSERVED_METRICS),
       ...(hasGroups ? [["group_duration", "trend"] as const] : []),
     ]);

@@ -1,72 +1,33 @@
-// Defines the `publish` step, which sends a message to an MQTT broker and is counted like a request, and the MQTT login
-// of a scenario.
+// Defines what is particular to MQTT in the steps `publish` and `subscribe`, and the MQTT connection of a scenario.
 
-import { CHECKS } from "../schema/expect.ts";
-import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
-import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
+import { template } from "../schema/step.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { atMostOne, leaf, optional, present, readText, struct } from "../syntax/schema-kit.ts";
+import { flag, leaf, optional, present, readMatch, readText, struct } from "../syntax/schema-kit.ts";
 import { parseTemplate } from "../syntax/template.ts";
-import type { Schemes } from "../syntax/url.ts";
-import type { MqttSettings, MqttStep } from "../types.ts";
-import { checksOf } from "./checks.ts";
-import { checkedTargetOf, toKey } from "./destination.ts";
-import { payloadOf } from "./payload.ts";
-import { type ProtocolDefinition, templatesAt } from "./protocol.ts";
+import { ms, readDuration } from "../syntax/units.ts";
+import type { MqttSettings } from "../types.ts";
+import { VARIABLE, brokerDefinition } from "./broker.ts";
+import type { Written } from "./protocol.ts";
 
-const SCHEMES: Schemes = new Map([
-  ["mqtt:", 1883],
-  ["mqtts:", 8883],
-]);
 const MAX_TEXT = 1_000;
-
-function readTopic(input: unknown): Read<unknown> {
-  const text = readText(MAX_TEXT)(input);
-  const read = text.ok ? parseTemplate(text.value) : text;
-  if (!read.ok) return read;
-  const literal = read.value.filter((part) => typeof part === "string").join("");
-  if (/[+#\0]/.test(literal)) return bad(`must be one topic, without the wildcards + and #, but is ${shown(input)}`);
-  return good(input);
-}
+/** The keep-alive is a 16-bit number of seconds (MQTT 3.1.1, section 3.1.2.10). */
+const MAX_KEEP_ALIVE_MS = 65_535_000;
+/** Matches the start of a shared subscription's filter (MQTT 5, section 4.8.2). */
+const SHARED = /^\$share\/[^/]+\//;
 
 function readQos(input: unknown): Read<unknown> {
   return input === 0 || input === 1 || input === 2 ? good(input) : bad(`must be 0, 1 or 2, but is ${shown(input)}`);
 }
 
-function readFlag(input: unknown): Read<unknown> {
-  return typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`);
+function readVersion(input: unknown): Read<unknown> {
+  return input === "3.1.1" || input === 5 ? good(input) : bad(`must be 3.1.1 or 5, but is ${shown(input)}`);
 }
 
-const PUBLISH = struct(
-  "A message published to an MQTT 3.1.1 broker over a persistent connection.",
-  {
-    publish: leaf(readTopic, { type: "string", minLength: 1 }, "The topic, as a template. Wildcards are not allowed."),
-    message: optional(textOrBytes("The payload, as a template.")),
-    bodyFile: optional(BODY_FILE),
-    qos: optional(
-      leaf(
-        readQos,
-        { enum: [0, 1, 2] },
-        "The quality of service. With 0 the step ends when the message is sent. With 1 (at least once) or 2 " +
-          "(exactly once) it waits for the broker's acknowledgement. Default: `0`.",
-      ),
-    ),
-    retain: optional(
-      leaf(
-        readFlag,
-        { type: "boolean" },
-        "If true, the broker keeps the message for later subscribers. Default: `false`.",
-      ),
-    ),
-    to: optional(toKey(SCHEMES)),
-    name: optional(nameOfStep("`PUBLISH` and the topic")),
-    expect: optional(
-      struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration }),
-    ),
-    ...COMMON_KEYS,
-  },
-  atMostOne(["message", "bodyFile"]),
-);
+function readKeepAlive(input: unknown): Read<unknown> {
+  const read = readDuration(input);
+  if (!read.ok || (read.value % 1000 === 0 && read.value <= MAX_KEEP_ALIVE_MS)) return read;
+  return bad(`must be whole seconds from 0s to 65535s, but is ${shown(input)}`);
+}
 
 function readClientId(input: unknown): Read<unknown> {
   const text = readText(MAX_TEXT)(input);
@@ -77,8 +38,48 @@ function readClientId(input: unknown): Read<unknown> {
   );
 }
 
-export const MQTT_LOGIN = struct(
-  "The MQTT login of the scenario's VUs. Each VU has its own connection.",
+function flawOf(topic: string, subscribes: boolean): string | null {
+  if (!subscribes) return /[+#\0]/.test(topic) ? "must be one topic, without the wildcards + and #" : null;
+  const isValid = !/\0|[^/][+#]|\+[^/]|#./s.test(topic);
+  return isValid ? null : "must use + only for a whole level, and # only for the whole last level";
+}
+
+/** A variable may give several levels, but it is taken for one, as it nearly always is. */
+function matches(filter: string, topic: string): boolean {
+  const [wanted, levels] = [filter.replace(SHARED, "").split("/"), topic.split("/")];
+  if (topic.startsWith("$") && /^[+#]$/.test(wanted[0]!)) return false;
+  const isOpen = wanted.at(-1) === "#";
+  const fixed = isOpen ? wanted.slice(0, -1) : wanted;
+  const fits = isOpen ? levels.length >= fixed.length : levels.length === fixed.length;
+  return fits && fixed.every((level, i) => level === "+" || level === levels[i]);
+}
+
+const QOS = optional(
+  leaf(
+    readQos,
+    { enum: [0, 1, 2] },
+    "The MQTT quality of service: at most once (0), at least once (1) or exactly once (2). With 1 and 2, `publish` " +
+      "waits for the broker's acknowledgement. Default: `0`.",
+  ),
+);
+const RETAIN = optional(flag("If true, the MQTT broker keeps the message for later subscribers. Default: `false`."));
+
+const WILL = struct(
+  "The message that the broker publishes if the connection ends without a DISCONNECT.",
+  {
+    topic: template("The topic, as a template.", MAX_TEXT),
+    message: template("The payload, as a template.", MAX_TEXT),
+    qos: QOS,
+    retain: RETAIN,
+  },
+  ({ topic }) =>
+    typeof topic === "string" && /^$|[+#\0]/.test(topic.replace(/\{\{.*?\}\}/g, VARIABLE))
+      ? ["must have one topic, without the wildcards + and #"]
+      : [],
+);
+
+const CONNECTION = struct(
+  "The MQTT connection of each VU.",
   {
     clientId: optional(
       leaf(
@@ -95,47 +96,75 @@ export const MQTT_LOGIN = struct(
         MAX_TEXT,
       ),
     ),
+    version: optional(leaf(readVersion, { enum: ["3.1.1", 5] }, "The version of MQTT. Default: `3.1.1`.")),
+    keepAlive: optional(
+      leaf(
+        readKeepAlive,
+        { type: ["string", "number"] },
+        "The keep-alive in whole seconds, or `0s` for none. Default: `60s`.",
+      ),
+    ),
+    cleanSession: optional(
+      flag("If false, the broker keeps the client's session between connections. Default: `true`."),
+    ),
+    will: optional(WILL),
+    path: optional(
+      leaf(
+        readMatch(/^\/[!-z]{0,999}$/, "a path such as /mqtt"),
+        { type: "string" },
+        "The path of MQTT over WebSocket. Default: `/mqtt`.",
+      ),
+    ),
   },
   (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password but no username"] : []),
 );
 
-type Login = Pick<MqttSettings, "clientId" | "username" | "password">;
+const NEW_STEP_KEYS = ["subscribe", "size", "ack"];
+const NEW_CONNECTION_KEYS = ["version", "keepAlive", "cleanSession", "will", "path"];
 
-interface PublishOptions {
-  readonly publish: string;
-  readonly message?: unknown;
-  readonly qos?: 0 | 1 | 2;
-  readonly retain?: boolean;
-}
-
-export const MQTT: ProtocolDefinition<MqttStep> = {
-  keys: ["publish"],
-  schemes: SCHEMES,
-  destination: "to",
-  scenarioKeys: ["connections", "mqtt"],
-  metrics: ["messages"],
-  noun: "messages",
-  hasStatus: false,
-  schema: PUBLISH,
-  defaultName: (step) => [`PUBLISH ${step["publish"] as string}`],
-  templates: (step) => templatesAt(step, ["publish", "message"]),
-  normalise(step, common, path, context) {
-    const { publish: topic, qos = 0, retain = false, message = "" } = step as unknown as PublishOptions;
-    const bytes = payloadOf(step, "message");
+export const MQTT = brokerDefinition({
+  protocol: "mqtt",
+  schemes: new Map([
+    ["mqtt:", 1883],
+    ["mqtts:", 8883],
+    ["mqtt+ws:", 80],
+    ["mqtt+wss:", 443],
+  ]),
+  scenarioSchema: CONNECTION,
+  publishKeys: { qos: QOS, retain: RETAIN },
+  subscribeKeys: { qos: QOS },
+  acks: [
+    ["0", false],
+    ["1", true],
+    ["2", true],
+  ],
+  flawOf,
+  matches,
+  isShared: (step) => SHARED.test(step["subscribe"] as string),
+  finish(step, written, refuse) {
+    const { message } = step;
+    const settings: Written = message.settings!;
+    if ("ack" in written && "qos" in written) refuse("ack", "is another name for qos; give only one of them");
+    const qos = Number(written["qos"] ?? settings["ack"]) as MqttSettings["qos"];
+    const login = Object.entries(message.values!).filter(([key]) =>
+      ["topic", "clientId", "username", "password"].includes(key),
+    );
+    const mqtt = { qos, retain: written["retain"] === true, ...Object.fromEntries(login) };
+    const newSyntax = [
+      ...present(written, NEW_STEP_KEYS).map((key) => `${key} in an MQTT step`),
+      ...present(settings, NEW_CONNECTION_KEYS).map((key) => `mqtt.${key}`),
+      ...(message.stamp === "marker" ? ["$STAMP in a message"] : []),
+    ];
+    const keepAlive = "keepAlive" in settings ? { keepAliveSeconds: ms(settings["keepAlive"], 0) / 1000 } : {};
     return {
-      ...common,
-      protocol: "mqtt",
-      method: "PUBLISH",
-      url: checkedTargetOf(step, SCHEMES, path, context),
-      headers: {},
-      body: bytes.payload === undefined ? (message as string) : null,
-      ...bytes,
-      checks: checksOf(common.name, step["expect"] ?? {}),
-      captures: [],
+      ...step,
       message: {
-        awaitsReply: qos > 0,
-        mqtt: { topic, qos, retain, ...(context.scenario["mqtt"] as Login | undefined) },
+        ...message,
+        awaitsReply: message.awaitsReply || qos > 0,
+        settings: { ...settings, ...keepAlive },
+        mqtt,
       },
+      ...(newSyntax.length === 0 ? {} : { newSyntax }),
     };
   },
-};
+});

@@ -2,7 +2,7 @@
 
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import type { Schema } from "../syntax/schema-kit.ts";
+import { type Schema, isMap } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { MetricName } from "../syntax/thresholds.ts";
 import type { Schemes } from "../syntax/url.ts";
@@ -35,7 +35,9 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   /** The step's key holds a URL or the name of a method, or else the key `to` names one of the targets. */
   readonly destination: "url" | "method" | "to";
   /** These keys of a scenario apply to the protocol's steps. */
-  readonly scenarioKeys: readonly ("http" | "mqtt" | "connections")[];
+  readonly scenarioKeys: readonly string[];
+  /** This is the schema of the scenario's key that has the protocol's name. Every string under it is a template. */
+  readonly scenarioSchema?: Schema;
   /** These metrics count the protocol's steps and leave out those of protocols that do not list them. */
   readonly metrics: readonly MetricName[];
   /** Error messages call the steps by this plural. */
@@ -48,6 +50,35 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   /** Returns the step's templates except its tags and checks, so that their variables can be checked. */
   templates(step: Written): PlacedTemplate[];
   normalise(step: Written, common: CommonFields, path: Path, context: StepContext): Step;
+  /** Returns the metrics that the driver records for a step, which may be invalid. Thresholds may then name them. */
+  records?(step: Written): NonNullable<RequestStep["records"]>;
+  /** Returns the keys of a scenario, with its `flow`, for a command that was given a URL of this protocol. */
+  scenarioOfUrl?(wanted: UrlRequest): Written;
+  /** A protocol whose steps are `publish` and `subscribe` has this. */
+  readonly broker?: BrokerSyntax;
+}
+
+/** The steps of all brokers have the same keys, and the scheme of a step's target decides whose step it is. */
+export interface BrokerSyntax {
+  /** These optional keys are the broker's own. Brokers that have a key of the same name must share its schema. */
+  readonly publishKeys: Readonly<Record<string, Schema>>;
+  readonly subscribeKeys: Readonly<Record<string, Schema>>;
+  /** Returns true if a subscriber certainly gets all that a step publishes. Both steps have the same target. */
+  covers(subscribe: RequestStep, publish: RequestStep): boolean;
+}
+
+/** What a command such as `run mqtt://…` asks for. Texts are templates. */
+export interface UrlRequest {
+  readonly url: URL;
+  /** The decoded path without its first slash. */
+  readonly topic: string;
+  readonly username?: string;
+  readonly password?: string;
+  readonly ack?: string;
+  /** Exactly one of these is set. */
+  readonly payload: { readonly size?: number; readonly message?: string; readonly bodyFile?: string };
+  /** If true, the scenario receives the messages instead of sending them. */
+  readonly subscribes: boolean;
 }
 
 /** Returns the templates under those of `keys` that the step has. Every string in a value of any shape is one. */
@@ -60,4 +91,10 @@ export function templatesOfEntries(step: Written, key: string): PlacedTemplate[]
   return Object.entries(step[key] ?? {}).flatMap(([name, value]) =>
     [name, ...stringsIn(value)].map((text): PlacedTemplate => [[key, name], text]),
   );
+}
+
+/** Returns every string in a map of settings, each with its own path. */
+export function templatesOfSettings(value: unknown, path: Path): PlacedTemplate[] {
+  if (typeof value === "string") return [[path, value]];
+  return isMap(value) ? Object.entries(value).flatMap(([key, each]) => templatesOfSettings(each, [...path, key])) : [];
 }

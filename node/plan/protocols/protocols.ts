@@ -1,38 +1,131 @@
 // Lists the protocols that a plan can use. A new member of `RequestStep` does not compile until it has a row here.
 
+import { createRequire } from "node:module";
 import type { Read } from "../syntax/read-result.ts";
-import type { MetricName } from "../syntax/thresholds.ts";
+import { type Schema, optional, recursive } from "../syntax/schema-kit.ts";
+import { METRICS, type MetricName } from "../syntax/thresholds.ts";
 import { type Schemes, type Target, readTargetOf } from "../syntax/url.ts";
 import type { Protocol, RequestStep } from "../types.ts";
 import { GRPC } from "./grpc.ts";
 import { HTTP } from "./http.ts";
-import { MQTT } from "./mqtt.ts";
 import type { ProtocolDefinition, Written } from "./protocol.ts";
 import { SOCKET } from "./socket.ts";
 
-export const PROTOCOLS: { readonly [P in Protocol]: ProtocolDefinition<Extract<RequestStep, { protocol: P }>> } = {
-  http: HTTP,
-  grpc: GRPC,
-  socket: SOCKET,
-  mqtt: MQTT,
+const require = createRequire(import.meta.url);
+
+/** A row has what every plan needs to know of a protocol. The rest is loaded by the first plan that uses it. */
+interface Row {
+  readonly keys: readonly string[];
+  /** Maps the schemes to their default ports. */
+  readonly schemes: Readonly<Record<string, number | null>>;
+  /** This describes the scenario's key that has the protocol's name, if there is one. */
+  readonly settings?: string;
+  load(): ProtocolDefinition;
+}
+
+const BROKER_KEYS = ["publish", "subscribe"];
+
+function loaded(definition: ProtocolDefinition): Row {
+  return { keys: definition.keys, schemes: Object.fromEntries(definition.schemes), load: () => definition };
+}
+
+const ROWS: Readonly<Record<Protocol, Row>> = {
+  http: loaded(HTTP),
+  grpc: loaded(GRPC),
+  socket: loaded(SOCKET),
+  mqtt: {
+    keys: BROKER_KEYS,
+    schemes: { "mqtt:": 1883, "mqtts:": 8883, "mqtt+ws:": 80, "mqtt+wss:": 443 },
+    settings: "The MQTT connection of each VU.",
+    load: () => (require("./mqtt.ts") as typeof import("./mqtt.ts")).MQTT,
+  },
+  ws: {
+    keys: ["ws"],
+    schemes: { "ws:": 80, "wss:": 443 },
+    load: () => (require("./ws.ts") as typeof import("./ws.ts")).WS,
+  },
+  sse: { keys: ["sse"], schemes: {}, load: () => (require("./sse.ts") as typeof import("./sse.ts")).SSE },
+  nats: {
+    keys: BROKER_KEYS,
+    schemes: { "nats:": 4222, "nats+tls:": 4222 },
+    settings: "The NATS connection of each VU.",
+    load: () => (require("./nats.ts") as typeof import("./nats.ts")).NATS,
+  },
+  amqp: {
+    keys: BROKER_KEYS,
+    schemes: { "amqp:": 5672, "amqps:": 5671 },
+    settings: "The AMQP connection of each VU.",
+    load: () => (require("./amqp.ts") as typeof import("./amqp.ts")).AMQP,
+  },
+  kafka: {
+    keys: BROKER_KEYS,
+    schemes: { "kafka:": 9092, "kafka+tls:": 9093 },
+    settings: "The Kafka client of each VU.",
+    load: () => (require("./kafka.ts") as typeof import("./kafka.ts")).KAFKA,
+  },
 };
 
-export const DEFINITIONS: readonly ProtocolDefinition[] = Object.values(PROTOCOLS);
+const NAMES = Object.keys(ROWS) as Protocol[];
 
-export const SCHEMES: Schemes = new Map(DEFINITIONS.flatMap(({ schemes }) => [...schemes]));
+/** Reading a property loads that protocol. */
+export const PROTOCOLS = Object.defineProperties(
+  {},
+  Object.fromEntries(NAMES.map((name) => [name, { enumerable: true, get: once(ROWS[name].load) }])),
+) as Readonly<Record<Protocol, ProtocolDefinition>>;
+
+export const SCHEMES: Schemes = new Map(NAMES.flatMap((name) => Object.entries(ROWS[name].schemes)));
+
+/** These keys of a scenario hold the settings of the protocol of the same name. */
+export const SCENARIO_SETTINGS: Readonly<Record<string, Schema>> = Object.fromEntries(
+  NAMES.flatMap((name) => {
+    const { settings } = ROWS[name];
+    return settings === undefined ? [] : [[name, optional(recursive(settings, () => PROTOCOLS[name].scenarioSchema!))]];
+  }),
+);
+
+/** These definitions of `publish` and `subscribe` pass a step on to the broker that its target belongs to. */
+const brokerSteps = once(() => {
+  const { brokerStepsOf } = require("./broker-steps.ts") as typeof import("./broker-steps.ts");
+  return brokerStepsOf(NAMES.filter((name) => ROWS[name].keys === BROKER_KEYS).map((name) => [name, PROTOCOLS[name]]));
+});
+
+function once<T>(make: () => T): () => T {
+  let value: T | undefined;
+  return () => (value ??= make());
+}
+
+/** Returns the schemas of all steps that send something. */
+export function stepSchemas(): Schema[] {
+  const own = NAMES.filter((name) => ROWS[name].keys !== BROKER_KEYS).map((name) => PROTOCOLS[name]);
+  return [...own, ...Object.values(brokerSteps())].map(({ schema }) => schema);
+}
 
 /** Returns the protocol whose key a step has, or null if it has none, as a pause does. */
 export function definitionOf(step: Written): ProtocolDefinition | null {
-  return DEFINITIONS.findLast(({ keys }) => keys.some((key) => Object.hasOwn(step, key))) ?? null;
+  const name = NAMES.findLast((each) => ROWS[each].keys.some((key) => Object.hasOwn(step, key)));
+  if (name === undefined) return null;
+  if (ROWS[name].keys !== BROKER_KEYS) return PROTOCOLS[name];
+  return Object.hasOwn(step, "publish") ? brokerSteps().publish : brokerSteps().subscribe;
+}
+
+/** Returns the first protocol that has a scheme, such as `mqtt:`. */
+export function protocolOfScheme(scheme: string): Protocol | undefined {
+  return NAMES.find((name) => Object.hasOwn(ROWS[name].schemes, scheme));
 }
 
 /** Returns the protocols that a metric is restricted to. The list is empty for a metric that counts all steps. */
+export function protocolsFor(metric: string): Protocol[] {
+  // No protocol claims these, and asking would load them all.
+  if (!Object.hasOwn(METRICS, metric) || /^(?:http_|data_|iteration|dropped_|pacing_|checks$)/.test(metric)) return [];
+  return NAMES.filter((name) => PROTOCOLS[name].metrics.includes(metric as MetricName));
+}
+
 export function definitionsFor(metric: string): ProtocolDefinition[] {
-  return DEFINITIONS.filter(({ metrics }) => metrics.includes(metric as MetricName));
+  return protocolsFor(metric).map((name) => PROTOCOLS[name]);
 }
 
 /** Returns true if a key of a scenario applies to the step. */
-export function usesKey({ protocol }: RequestStep, key: ProtocolDefinition["scenarioKeys"][number]): boolean {
+export function usesKey({ protocol }: RequestStep, key: string): boolean {
   return PROTOCOLS[protocol].scenarioKeys.includes(key);
 }
 

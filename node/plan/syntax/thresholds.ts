@@ -1,6 +1,7 @@
 // Parses thresholds in k6's syntax (`metric{tag:value}` and `p(95)<200`), and lists the metrics and their aggregations.
 
 import type { Aggregator, Comparison, Threshold } from "../types.ts";
+import { LEDGER_METRICS } from "./ledger.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 import { type IsKnown, readTagList } from "./tag-list.ts";
@@ -108,6 +109,8 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
   const metric = match[1]!;
   if (typeOf(metric, declared) === undefined) {
     if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe`);
+    if (Object.hasOwn(LEDGER_METRICS, metric))
+      return bad(`${metric} is measured only if the plan has a subscribe step`);
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);
     const names = [...Object.keys(METRICS), ...(declared?.keys() ?? [])];
     return bad(`must be one of ${names.join(", ")}, but is ${metric}${didYouMean(metric, names)}`);

@@ -3,6 +3,7 @@
 
 import type { Exchange } from "../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT, timedOut } from "../../base/error-details.ts";
+import type { Body } from "../../base/request-body.ts";
 import { HttpCall } from "../http/call.ts";
 
 const UNACKNOWLEDGED = timedOut("waiting for the broker's acknowledgement");
@@ -17,6 +18,8 @@ export interface Carrier {
 
 export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
+  /** A transport sends this in place of the request's body, because it may be generated or stamped. */
+  payload: Body = this.request.body ?? "";
 
   /** Returns nothing, because socket messages have no headers. */
   override values(): string[] {

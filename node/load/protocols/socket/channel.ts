@@ -3,11 +3,22 @@
 
 import type { Renewable } from "../../base/address-book.ts";
 import { monotonicMs } from "../../base/clock.ts";
+import type { PreparedRequest } from "../../base/driver.ts";
 import type { ErrorDetail } from "../../base/error-details.ts";
 import { errorOf } from "../../base/outcome.ts";
+import type { Endpoint } from "../../base/socket.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 
-/** The protocol-specific part of a channel: TCP, TLS, UDP or MQTT. */
+/** Opens the connections of one protocol. */
+export interface Transports {
+  readonly tlsSchemes: readonly string[];
+  /** Returns why a request cannot be sent, now that its variables have been filled in, or null if it can. */
+  unsendable?(request: PreparedRequest): ErrorDetail | null;
+  /** `request` is the first one of the connection, and has its login. No event may be reported before this returns. */
+  open(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest): Transport;
+}
+
+/** The protocol-specific part of a channel. */
 export interface Transport {
   /** The address that the transport is connected to, or undefined if it is not connected. */
   readonly address: string | undefined;
@@ -15,6 +26,11 @@ export interface Transport {
   readonly openingTimeout: ErrorDetail;
   /** Sends the call's message. `done` is called when the operating system has taken it or the write has failed. */
   write(call: MessageCall, done: (error?: Error | null) => void): void;
+  /**
+   * Subscribes to the call's topic, and then reports `onReply` or `onRejected`. From then on it passes the payload of
+   * each message to `receive`.
+   */
+  subscribe?(call: MessageCall, receive: (payload: Uint8Array) => void): void;
   /** Closes the connection gracefully, so that data already sent still arrives. */
   end(): void;
   /** Closes the connection immediately. */
@@ -33,6 +49,8 @@ export interface TransportEvents {
   readonly inFlight: MessageCall | null;
   /** Called when the reply to the message in flight is complete. */
   onReply(): void;
+  /** Called when the target has refused the message in flight, but the connection can still be used. */
+  onRejected(errorDetail: ErrorDetail): void;
   /** Called when the transport has failed or closed and cannot be used any more. */
   onLost(errorDetail: ErrorDetail): void;
 }
@@ -109,6 +127,13 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     this.#call = null;
     if (this.#isRetired) this.end();
     call?.succeed(monotonicMs());
+  }
+
+  onRejected(errorDetail: ErrorDetail): void {
+    const call = this.#call;
+    this.#call = null;
+    if (this.#isRetired) this.end();
+    call?.fail(errorDetail);
   }
 
   onLost(errorDetail: ErrorDetail): void {

@@ -1,7 +1,5 @@
 // Sends messages over TCP, TLS, UDP and MQTT. Like a real device, each VU has its own connection to each target.
 
-import { createRequire } from "node:module";
-import type { MqttSettings } from "../../../plan/types.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { Deadlines } from "../../base/deadlines.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../../base/driver.ts";
@@ -10,11 +8,14 @@ import type { OpenCount } from "../../base/open-count.ts";
 import { type Endpoint, endpointOf } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MessageCall } from "./call.ts";
-import { Channel } from "./channel.ts";
+import { Channel, type Transports } from "./channel.ts";
 import { TcpTransport } from "./tcp-transport.ts";
 import { UdpTransport } from "./udp-transport.ts";
 
-const require = createRequire(import.meta.url);
+const SOCKETS: Transports = {
+  tlsSchemes: ["tls:"],
+  open: (endpoint, events) => new (endpoint.isDatagram ? UdpTransport : TcpTransport)(endpoint, events),
+};
 
 /**
  * A connection is closed if it goes unused while the other connections average this many turns each, because its VU is
@@ -38,28 +39,23 @@ export class MessageDriver implements Driver {
   readonly #deadlines = new Deadlines();
   /** The pools, keyed by scenario key and target origin. */
   readonly #pools = new Map<string, Pool>();
-  #mqtt: typeof import("./mqtt-transport.ts") | null = null;
+  readonly #transports: Transports;
 
-  constructor(guard: TargetGuard, count: OpenCount) {
+  constructor(guard: TargetGuard, count: OpenCount, transports = SOCKETS) {
+    this.#transports = transports;
     this.#guard = guard;
     this.#count = count;
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
-    const mqtt = request.message?.mqtt;
-    const flaw = mqtt === undefined ? null : this.loadMqtt().unsendable(mqtt, request.body);
+    const flaw = this.#transports.unsendable?.(request) ?? null;
     if (flaw !== null) return new Unsent(flaw, sink);
     const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request);
     const { refusal } = pool.endpoint;
     if (refusal !== null) return new Unsent(refusal, sink);
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
-    this.#channelOf(pool, sink.vu ?? 0, mqtt).send(call);
+    this.#channelOf(pool, sink.vu ?? 0, request).send(call);
     return call;
-  }
-
-  /** Loads the MQTT module. This is called before a run starts, so that no message has to wait for it. */
-  loadMqtt(): typeof import("./mqtt-transport.ts") {
-    return (this.#mqtt ??= require("./mqtt-transport.ts") as typeof import("./mqtt-transport.ts"));
   }
 
   /** Closes the connections of VUs that have moved to another thread or agent. */
@@ -98,9 +94,9 @@ export class MessageDriver implements Driver {
     return pool;
   }
 
-  #channelOf(pool: Pool, vu: number, mqtt: MqttSettings | undefined): Channel {
+  #channelOf(pool: Pool, vu: number, request: PreparedRequest): Channel {
     const { channels } = pool;
-    const channel = channels.get(vu) ?? this.#open(pool, vu, mqtt);
+    const channel = channels.get(vu) ?? this.#open(pool, vu, request);
     if (pool.vu !== vu) pool.turns++;
     pool.vu = vu;
     channels.delete(vu);
@@ -111,13 +107,10 @@ export class MessageDriver implements Driver {
     return channel;
   }
 
-  #open({ endpoint, channels }: Pool, vu: number, mqtt: MqttSettings | undefined): Channel {
+  #open({ endpoint, channels }: Pool, vu: number, request: PreparedRequest): Channel {
     this.#count.begin();
     const channel: Channel = new Channel(
-      (events) => {
-        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, events, mqtt);
-        return endpoint.isDatagram ? new UdpTransport(endpoint, events) : new TcpTransport(endpoint, events);
-      },
+      (events) => this.#transports.open(endpoint, events, request),
       () => {
         this.#count.end();
         if (channels.get(vu) === channel) channels.delete(vu);

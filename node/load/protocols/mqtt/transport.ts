@@ -8,9 +8,9 @@ import type { MqttSettings } from "../../../plan/types.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/error-details.ts";
 import { type Body, piecesOf, sizeOf, writePieces } from "../../base/request-body.ts";
 import { type Endpoint, openingTimeoutOf } from "../../base/socket.ts";
-import type { MessageCall } from "./call.ts";
-import type { TransportEvents, Transport } from "./channel.ts";
-import { openStream } from "./tcp-transport.ts";
+import type { MessageCall } from "../socket/call.ts";
+import type { Transport, TransportEvents, Transports } from "../socket/channel.ts";
+import { openStream } from "../socket/tcp-transport.ts";
 
 /**
  * At most this many bytes of an incomplete packet are buffered. A broker only sends a publisher packets of a few bytes.
@@ -54,6 +54,12 @@ export function unsendable(
     ? errorDetail("other", "not sent: the MQTT topic has a wildcard or a null character")
     : null;
 }
+
+export const MQTT_TRANSPORTS: Transports = {
+  tlsSchemes: ["mqtts:", "mqtt+wss:"],
+  unsendable: ({ message, body }) => unsendable(message!.mqtt!, body),
+  open: (endpoint, events, { message }) => new MqttTransport(endpoint, events, message!.mqtt!),
+};
 
 export class MqttTransport implements Transport {
   readonly #socket: Socket;

@@ -1,0 +1,82 @@
+// Defines the steps `publish` and `subscribe`, which all brokers share, and passes each step on to the broker that its
+// target belongs to.
+
+import { CHECKS } from "../schema/expect.ts";
+import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
+import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
+import { LEDGER_METRICS } from "../syntax/ledger.ts";
+import { good } from "../syntax/read-result.ts";
+import { type Schema, atMostOne, leaf, optional, readScalar, struct } from "../syntax/schema-kit.ts";
+import type { Schemes } from "../syntax/url.ts";
+import { checkedTargetOf, targetOf, toKey } from "./destination.ts";
+import { type ProtocolDefinition, type StepContext, type Written, templatesAt } from "./protocol.ts";
+import { SIZE } from "./size.ts";
+
+type Action = "publish" | "subscribe";
+type Brokers = readonly (readonly [name: string, definition: ProtocolDefinition])[];
+
+const MAX_TOPIC_CHARS = 1_000;
+
+const OWN_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
+  publish: {
+    publish: template("The topic, subject, queue or channel, as a template without wildcards.", MAX_TOPIC_CHARS),
+    message: optional(textOrBytes("The payload, as a template. `$STAMP` in it lets subscribers time and count it.")),
+    bodyFile: optional(BODY_FILE),
+    size: SIZE,
+    ack: optional(
+      leaf(
+        (input) => (readScalar(input).ok ? good(input) : readScalar(input)),
+        { type: ["string", "integer"] },
+        "The acknowledgement that the step waits for. Each broker has its own levels.",
+      ),
+    ),
+  },
+  subscribe: {
+    subscribe: template("The topic, subject, queue or channel, as a template. It may have wildcards.", MAX_TOPIC_CHARS),
+  },
+};
+
+const DESCRIPTIONS: Readonly<Record<Action, string>> = {
+  publish: "A message published to a broker over the VU's connection. The target's scheme selects the protocol.",
+  subscribe: "A subscription that lasts as long as the VU's connection. The step is skipped while it does.",
+};
+
+export function brokerStepsOf(brokers: Brokers): Readonly<Record<Action, ProtocolDefinition>> {
+  return { publish: stepOf("publish", brokers), subscribe: stepOf("subscribe", brokers) };
+}
+
+function stepOf(action: Action, brokers: Brokers): ProtocolDefinition {
+  const schemes: Schemes = new Map(brokers.flatMap(([, definition]) => [...definition.schemes]));
+  const keysOf = ({ broker }: ProtocolDefinition): Readonly<Record<string, Schema>> => broker![`${action}Keys`];
+  const particular = Object.fromEntries(brokers.flatMap(([, definition]) => Object.entries(keysOf(definition))));
+  const brokerOf = (step: Written, context: StepContext): Brokers[number] => {
+    const [scheme = ""] = targetOf(step, schemes, context).split("//");
+    return brokers.find(([, definition]) => definition.schemes.has(scheme)) ?? brokers[0]!;
+  };
+  const keys = {
+    ...OWN_KEYS[action],
+    ...particular,
+    to: optional(toKey(schemes)),
+    name: optional(nameOfStep(`\`${action.toUpperCase()}\` and the topic`)),
+    expect: optional(
+      struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration }),
+    ),
+    ...COMMON_KEYS,
+  };
+  return {
+    ...brokers[0]![1],
+    schemes,
+    schema: struct(DESCRIPTIONS[action], keys, atMostOne(["message", "bodyFile", "size"])),
+    templates: (step) => templatesAt(step, [action, "message", ...Object.keys(particular)]),
+    records: () => (action === "subscribe" ? LEDGER_METRICS : {}),
+    normalise(step, common, path, context) {
+      const [name, definition] = brokerOf(step, context);
+      const url = checkedTargetOf(step, schemes, path, context);
+      for (const key of Object.keys(step)) {
+        if (url !== "" && Object.hasOwn(particular, key) && !Object.hasOwn(keysOf(definition), key))
+          context.problems.push({ path: [...path, key], message: `does not apply to the ${name} target ${url}` });
+      }
+      return { ...definition.normalise(step, common, path, context), url };
+    },
+  };
+}

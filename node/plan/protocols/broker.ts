@@ -1,0 +1,152 @@
+// Builds the definition of a broker's protocol from what sets it apart: its keys, topics and acknowledgement levels.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { LEDGER_METRICS, STAMP_BYTES, STAMP_MARKER } from "../syntax/ledger.ts";
+import { shown } from "../syntax/read-result.ts";
+import { type Schema, isMap } from "../syntax/schema-kit.ts";
+import type { Schemes } from "../syntax/url.ts";
+import type { MessageSettings, MessageStep, Protocol, RequestStep } from "../types.ts";
+import { checksOf } from "./checks.ts";
+import { payloadOf } from "./payload.ts";
+import type { BrokerSyntax, ProtocolDefinition, UrlRequest, Written } from "./protocol.ts";
+
+export interface Broker extends Omit<BrokerSyntax, "covers"> {
+  readonly protocol: Protocol;
+  readonly schemes: Schemes;
+  readonly scenarioSchema: Schema;
+  /** Maps each level of `ack` to whether it waits for the broker. The first is the default. */
+  readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
+  /** Returns what is wrong with a topic, or null. Each variable in it has been replaced by `VARIABLE`. */
+  flawOf(topic: string, subscribes: boolean): string | null;
+  /** Returns true if the subscribers of this step divide the messages among them. */
+  isShared(step: Written): boolean;
+  /** The topics have `VARIABLE` in place of each variable. The filter has none. By default, both must be equal. */
+  matches?(filter: string, topic: string, subscribe: MessageSettings, publish: MessageSettings): boolean;
+  /** Changes a finished step. The messages that it passes to `refuse` become errors of the plan. */
+  finish?(step: MessageStep<Protocol>, written: Written, refuse: (key: string, message: string) => void): object;
+}
+
+/** This character is no wildcard and no separator in any protocol, and no topic contains it. */
+export const VARIABLE = "\ue000";
+
+function outline(template: string): string {
+  return template.replace(/\{\{.*?\}\}/gs, VARIABLE);
+}
+
+/**
+ * A step's `message.settings` has `ack`, the broker's own keys of the step, and the keys under the scenario's key, as
+ * they were written. Each string among them is also in `message.values`, under a path such as `headers.trace`, and so
+ * is the `topic`.
+ */
+export function brokerDefinition(broker: Broker): ProtocolDefinition {
+  const { protocol, schemes, scenarioSchema, publishKeys, subscribeKeys, matches = (a, b) => a === b } = broker;
+  const covers: BrokerSyntax["covers"] = (subscribe, publish) => {
+    const [from, to] = [(publish as MessageStep).message, (subscribe as MessageStep).message];
+    const filter = outline(to.values!["topic"]!);
+    return !filter.includes(VARIABLE) && matches(filter, outline(from.values!["topic"]!), to, from);
+  };
+  return {
+    keys: ["publish", "subscribe"],
+    schemes,
+    destination: "to",
+    scenarioKeys: ["connections", protocol],
+    scenarioSchema,
+    metrics: ["messages"],
+    noun: "messages",
+    hasStatus: false,
+    // The schema and the templates of the steps are those of broker-steps.ts.
+    schema: scenarioSchema,
+    templates: () => [],
+    broker: { publishKeys, subscribeKeys, covers },
+    defaultName: (step) => [
+      "publish" in step ? `PUBLISH ${String(step["publish"])}` : `SUBSCRIBE ${String(step["subscribe"])}`,
+    ],
+    normalise(written, common, path, context) {
+      const refuse = (key: string, message: string): void =>
+        void context.problems.push({ path: [...path, key], message });
+      const bytes = payloadOf(written, "message");
+      const subscribes = !("publish" in written);
+      const step: MessageStep<Protocol> = {
+        ...common,
+        protocol,
+        method: subscribes ? "SUBSCRIBE" : "PUBLISH",
+        url: "",
+        headers: {},
+        body: bytes.payload === undefined && !("size" in written) ? ((written["message"] as string) ?? "") : null,
+        ...bytes,
+        checks: checksOf(common.name, written["expect"] ?? {}),
+        captures: [],
+        message: messageOf(broker, written, context.scenario, refuse),
+        ...(subscribes ? { records: LEDGER_METRICS } : {}),
+      };
+      return (broker.finish?.(step, written, refuse) ?? step) as RequestStep;
+    },
+    scenarioOfUrl: (wanted) => scenarioOfUrl(broker, wanted),
+  };
+}
+
+function messageOf(
+  broker: Broker,
+  step: Written,
+  scenario: Written,
+  refuse: (key: string, message: string) => void,
+): MessageSettings {
+  const action = "publish" in step ? "publish" : "subscribe";
+  const topic = step[action] as string;
+  const flaw = topic === "" ? "must not be empty" : broker.flawOf(outline(topic), action === "subscribe");
+  if (flaw !== null) refuse(action, `${flaw}, but is ${shown(topic)}`);
+  const ack = String(step["ack"] ?? broker.acks[0]![0]);
+  const level = broker.acks.find(([name]) => name === ack);
+  if (level === undefined)
+    refuse(
+      "ack",
+      `must be one of ${broker.acks.map(([name]) => name).join(", ")} for ${broker.protocol}, but is ${shown(step["ack"])}`,
+    );
+  const own = Object.entries(step).filter(([key]) => Object.hasOwn(broker[`${action}Keys`], key));
+  const written = { ...(scenario[broker.protocol] as Written | undefined), ...Object.fromEntries(own) };
+  const common = { settings: { ...written, ack }, values: { ...Object.fromEntries(textsIn(written, "")), topic } };
+  if (action === "subscribe") {
+    const { flow } = scenario;
+    const pauses =
+      Array.isArray(flow) && flow.includes(step) && flow.every((each) => isMap(each) && "subscribe" in each);
+    return { ...common, awaitsReply: true, subscription: { isShared: broker.isShared(step), pauses } };
+  }
+  const { size, message } = step;
+  const isMarked = typeof message === "string" && message.includes(STAMP_MARKER);
+  return {
+    ...common,
+    awaitsReply: level?.[1] ?? false,
+    ...(typeof size === "number" ? { sizeBytes: size, ...(size > STAMP_BYTES ? { stamp: "start" } : {}) } : {}),
+    ...(isMarked ? { stamp: "marker" } : {}),
+  };
+}
+
+function textsIn(map: Written, prefix: string): [path: string, text: string][] {
+  return Object.entries(map).flatMap(([key, value]): [string, string][] =>
+    typeof value === "string" ? [[prefix + key, value]] : isMap(value) ? textsIn(value, `${prefix}${key}.`) : [],
+  );
+}
+
+/** A parameter of the URL's query sets the step's key of that name, or else the key under the scenario's settings. */
+function scenarioOfUrl(
+  broker: Broker,
+  { url, topic, username, password, ack, payload, subscribes }: UrlRequest,
+): Written {
+  if (topic === "")
+    throw new LoadswarmError(
+      "USAGE",
+      "the URL names no topic",
+      `Add it as the path: ${url.protocol}//${url.host}/devices`,
+    );
+  const action = subscribes ? "subscribe" : "publish";
+  const step: Record<string, unknown> = subscribes ? { subscribe: topic } : { publish: topic, ...payload, ack };
+  const settings: Record<string, unknown> = { username, password };
+  for (const [key, text] of url.searchParams) {
+    const value: unknown = /^(?:true|false|-?\d{1,15})$/.test(text) ? JSON.parse(text) : text;
+    if (Object.hasOwn(broker[`${action}Keys`], key)) step[key] = value;
+    else if (!Object.hasOwn(broker.publishKeys, key) && !Object.hasOwn(broker.subscribeKeys, key))
+      settings[key] = value;
+  }
+  const hasSettings = Object.values(settings).some((value) => value !== undefined);
+  return { ...(hasSettings ? { [broker.protocol]: settings } : {}), flow: [step] };
+}
