@@ -39,6 +39,20 @@ test("an interruption cannot be caught, ends timers and requests, and leaves the
   assert.deepEqual([script.context.protocols.counts.requests, script.logs], [0, []]);
 });
 
+test("an interruption between a response and the next request keeps that request from being sent", async () => {
+  await using target = await startTarget();
+  using script = await load(`export default function () {
+    http.get("${target.url}/first");
+    console.log("between");
+    http.get("${target.url}/second" + __ITER);
+  }`);
+  const { iteration, ended } = script.start();
+  script.resources.log = () => queueMicrotask(() => iteration.interrupt());
+  await ended;
+  await script.iterate();
+  assert.deepEqual(target.seen, ["/first", "/first", "/second1"]);
+});
+
 test("an exception ends only its iteration, and is logged and counted with its file and line", async () => {
   await using target = await startTarget();
   using script = await load(`export default async function () {

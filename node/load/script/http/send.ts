@@ -2,6 +2,7 @@
 
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { suspend } from "../contract.ts";
+import { startInStage } from "../vu/stages.ts";
 import { InvalidRequest } from "./errors.ts";
 import { requestOf, type ScriptRequest, type Sender } from "./request.ts";
 import { Response } from "./response.ts";
@@ -15,7 +16,7 @@ export function send(sender: Sender, method: string, url: unknown, body: unknown
   } catch (error) {
     return invalidResponseOf(sender, error);
   }
-  return suspend(responseTo(request));
+  return suspend(responseTo(request, true));
 }
 
 export function sendAsync(sender: Sender, method: string, url: unknown, body: unknown, params: unknown): unknown {
@@ -29,11 +30,11 @@ export function sendAsync(sender: Sender, method: string, url: unknown, body: un
 }
 
 /** The promise is rejected if the request fails and is to throw. It never settles if the iteration ends first. */
-export function responseTo(request: ScriptRequest): Promise<Response> {
+export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response> {
   // The error is made now, because only now does the stack show the script's line.
   const error = request.throws ? new Error() : null;
   return new Promise((resolve, reject) => {
-    new Transfer(request, (transfer) => {
+    const whole = new Transfer(request, (transfer) => {
       const { failure } = transfer;
       if (failure !== null) {
         const text = `${request.method} "${maskUrl(transfer.hop.target.url.name)}": ${failure.message}`;
@@ -41,7 +42,10 @@ export function responseTo(request: ScriptRequest): Promise<Response> {
         request.sender.vu.script.logOnce("warn", `Request failed: ${text}`);
       }
       resolve(new Response(transfer, failure, send));
-    }).start();
+    });
+    // A script that goes on could change its cookies before a later start.
+    if (isBlocking) startInStage(whole);
+    else whole.start();
   });
 }
 

@@ -4,6 +4,7 @@
 import { monotonicMs } from "../../base/clock.ts";
 import type { Exchange, PreparedRequest } from "../../base/driver.ts";
 import type { Caller } from "../../session/call.ts";
+import { resumeInStage, type Staged } from "../vu/stages.ts";
 import { type Authenticator, authenticatorOf, basicOf } from "./auth.ts";
 import type { Hop } from "./client.ts";
 import { cookieHeaderOf, keep } from "./cookies.ts";
@@ -17,7 +18,7 @@ import type { ScriptRequest } from "./request.ts";
 const DEFAULT_REDIRECTS = 10;
 const UNAUTHORIZED = 401;
 
-export class Transfer implements Caller {
+export class Transfer implements Caller, Staged {
   readonly request: ScriptRequest;
   /** These fields describe the latest request on the wire. Its headers lack the cookies and the credentials. */
   hop: Hop;
@@ -30,6 +31,7 @@ export class Transfer implements Caller {
   /** This is the `cookie` header of the first request. */
   firstCookie: string | null = null;
   readonly #onEnd: (transfer: Transfer) => void;
+  readonly #epoch: number;
   #deadlineMs = 0;
   #followed = 0;
   #isSending = false;
@@ -42,6 +44,16 @@ export class Transfer implements Caller {
     this.hop = request;
     this.headers = request.headers;
     this.#onEnd = onEnd;
+    this.#epoch = request.sender.vu.loop.epoch;
+  }
+
+  get isStale(): boolean {
+    return this.#epoch !== this.request.sender.vu.loop.epoch;
+  }
+
+  resume(): void {
+    this.request.sender.vu.loop.markActive();
+    this.#onEnd(this);
   }
 
   start(): void {
@@ -147,9 +159,9 @@ export class Transfer implements Caller {
   /** A script that retries a request which fails at once would otherwise never let the thread do anything else. */
   #end(): void {
     const { loop } = this.request.sender.vu;
-    if (this.#isSending) return loop.later(() => this.#end());
-    loop.markActive();
-    this.#onEnd(this);
+    if (!loop.hasPromises) resumeInStage(this);
+    else if (this.#isSending) loop.later(() => this.resume());
+    else this.resume();
   }
 }
 

@@ -61,6 +61,15 @@ export class EventLoop {
     this.markActive();
   }
 
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /** True if this run has made promises of its own, whose rejection could be traced to it only while it runs alone. */
+  get hasPromises(): boolean {
+    return this.#hasPromises;
+  }
+
   /** Calls a function of the script. The owner hears of the end, possibly before this method returns. */
   run(fn: (argument: unknown) => unknown, argument: unknown): void {
     this.#begin();
