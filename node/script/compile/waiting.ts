@@ -45,6 +45,8 @@ export class WaitingRewriter {
       case "AwaitExpression":
         this.#hasTopLevelAwait ||= ownerOf(node).owner.type === "Program";
         return edits.wrap({ start: node.start + "await".length, end: node.end }, ` ${$}f.pause(`, ")");
+      case "ThrowStatement":
+        return edits.wrap(node.argument, ` ${$}.thrown((`, `), ${edits.lineOf(node.start)})`);
       case "TryStatement":
         for (const block of [node.handler?.body, node.finalizer]) {
           if (block) edits.insert(block.start + 1, `if (${$}.turns.halted) throw ${$}.turns.halted;`);

@@ -180,8 +180,8 @@ describe("an error at run time", () => {
     ["nothing;", /^ReferenceError: nothing is not defined\n.*main\.js:2:1/],
     ["nothing = 1;", /^ReferenceError: nothing is not defined/],
     ["require('fs');", /"fs" is not available[^]*main\.js:2:1/],
-    ["throw 'text';", /^text$/],
-    ["throw { code: 1 };", /^{"code":1}$/],
+    ["throw 'text';", /^text\n {4}at main\.js:2:1$/],
+    ["throw { code: 1 };", /^{"code":1}\n {4}at main\.js:2:1$/],
     ["throw Object.create(null);", /cannot be shown/],
   ]) {
     it(`is described: ${body}`, async () => {

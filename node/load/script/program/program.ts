@@ -3,7 +3,7 @@
 import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/trace-mapping";
 import { ASYNC_MARK, type Bundle, suspension, type VuHost } from "../contract.ts";
 import { evaluate } from "./realm.ts";
-import { Support } from "./support.ts";
+import { lastThrown, Support } from "./support.ts";
 import { Turns, UnawaitedCallError } from "./turns.ts";
 
 const FILENAME = "k6-script";
@@ -84,7 +84,7 @@ export class Program {
   /** Returns the message of something that the script threw, followed by its stack in the user's files. */
   describe(error: unknown): string {
     try {
-      if (!(error instanceof Error)) return describeValue(error);
+      if (!(error instanceof Error)) return this.#describeThrown(error);
       const calls = this.#callsIn(String(error.stack));
       if (error instanceof UnawaitedCallError && error.line > 0) calls.unshift({ line: error.line, column: 0 });
       const frames = calls.map((call) => this.#locate(call));
@@ -93,6 +93,14 @@ export class Program {
       // The script's own toString() or getter threw.
       return "The script threw a value that cannot be shown.";
     }
+  }
+
+  #describeThrown(value: unknown): string {
+    const line = Object.is(value, lastThrown.value) ? lastThrown.line : 0;
+    Object.assign(lastThrown, { value: undefined, line: 0 });
+    const column = (this.#lines ??= this.#bundle.code.split("\n"))[line - 1]?.indexOf("throw ") ?? 0;
+    const place = line === 0 ? "" : this.#locate({ line, column: Math.max(0, column) });
+    return place === "" ? describeValue(value) : `${describeValue(value)}\n    at ${place}`;
   }
 
   /** A function that may block shows twice in a stack: its body without a name, and then the function around that. */

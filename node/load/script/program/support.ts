@@ -10,6 +10,9 @@ import type { Turns } from "./turns.ts";
 
 const { then, catch: otherwise, finally: lastly } = Promise.prototype;
 
+/** Only an Error has a stack, so the latest other value that was thrown is kept with its line of the compiled code. */
+export const lastThrown = { value: undefined as unknown, line: 0 };
+
 export class Support {
   exports: Record<string, unknown> = {};
   /** The folder of the module whose top level is running, relative to that of the entry script. */
@@ -70,6 +73,11 @@ export class Support {
     throw new TypeError(
       `${name} is built in and cannot be replaced, because all VUs share it. Use a function instead.`,
     );
+  }
+
+  thrown(value: unknown, line: number): unknown {
+    if (!(value instanceof Error)) Object.assign(lastThrown, { value, line });
+    return value;
   }
 
   missing(name: string): never {
