@@ -93,6 +93,19 @@ export interface SeriesPoint {
   p95: number;
   p99: number;
   agents: number;
+  /** The requests that ended per second, failed ones included. Only summaries of 0.1.0 lack this field and `vus`. */
+  requests?: number;
+  /**
+   * The VUs that were running in the whole swarm. This is the mean over the interval for `constant-vus` and
+   * `ramping-vus`. For the other executors it is a sample of the VUs that were in an iteration.
+   */
+  vus?: number;
+  /** The mean number of VUs that `constant-vus` and `ramping-vus` planned. It is absent without such a scenario. */
+  plannedVUs?: number;
+  /** The numbers of agents that joined, left gracefully or were lost in the interval. Each is absent if 0. */
+  joined?: number;
+  left?: number;
+  lost?: number;
   /** This is the worst verdict that any agent gave its own load generator in the interval. */
   generator?: GeneratorVerdict;
   /** This is the mean number of VUs that were planned in the interval and that no agent ran. It is absent if 0. */
@@ -115,6 +128,10 @@ export interface Summary {
   startedAt: string | null;
   endedAt: string | null;
   durationSeconds: number;
+  /** The longest time that the plan's load can take. It is absent for a run without an end, and in summaries of 0.1.0. */
+  plannedSeconds?: number;
+  /** The origins that the plan sends load to. The field is absent for a script, which names them only as it runs. */
+  targets?: string[];
   agents: { planned: number; reported: number; lost: number; coverage: number };
   iterations: IterationCounts;
   /**

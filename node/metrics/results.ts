@@ -112,7 +112,7 @@ export interface Point {
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;
-  /** The number of a script's VUs that were in an iteration when the agent reported. It is absent if 0. */
+  /** The number of VUs that were in an iteration when the agent reported. It is absent if 0. */
   readonly vus?: number;
   /** The highest values that the target's own metrics showed in the interval, if the agent scraped them. */
   readonly targetCpu?: number;

@@ -50,7 +50,6 @@ export class OwnReport {
       this.#points.set(point.index, point);
       this.#changed.add(point.index);
     }
-    if (run.spec.plan.script === undefined) return;
     const busy = snapshot.totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
     const index = intervalAt(run, snapshot.atMs);
     const added = this.#added.get(index);

@@ -10,6 +10,8 @@ import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
+import { hasVuTime } from "../../plan/schedule/vu-time.ts";
+import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
 import { DRAIN_MS } from "../limits.ts";
@@ -109,6 +111,7 @@ export function summarise(
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
+    ...plannedOf(plan),
     agents,
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
@@ -132,8 +135,13 @@ export function summarise(
     ...overflowOf(merged),
     thresholds,
     generator: { verdict: generatorVerdict(run, merged, iterations, clock), unmet: unmetPerSecond(merged, seconds) },
-    series: seriesOf(run, merged, clock, complete, vuLedger),
+    series: seriesOf(run, members, merged, clock, complete, vuLedger),
   };
+}
+
+function plannedOf(plan: Plan): Pick<Summary, "plannedSeconds" | "targets"> {
+  const targets = plan.targets.map(maskUrl);
+  return { plannedSeconds: round(durationMs(plan) / 1000), ...(targets.length > 0 && { targets }) };
 }
 
 /** Returns the members that have finished. One that never got a share has nothing to finish, even if it cannot say so. */
@@ -375,6 +383,7 @@ function unmetPerSecond({ scenarios }: Merged, seconds: number): number {
 /** Returns a point for each of the first `complete` intervals, even if nobody reported on it, and for later reports. */
 function seriesOf(
   run: RunRecord,
+  members: Members,
   merged: Merged,
   clock: Clock,
   complete: number,
@@ -385,6 +394,10 @@ function seriesOf(
   const reported = during(run, merged, clock);
   const byIndex = new Map(reported.map((point) => [point.index, point]));
   const length = Math.max(complete, (reported.at(-1)?.index ?? -1) + 1);
+  const memberChanges = memberChangesOf(members, clock, widthMs);
+  const mean = (vuMs: number | undefined, index: number): number => meanVus(vuMs ?? 0, index * widthMs, widthMs, clock);
+  // VU time is exact, but only some executors have it. The sample of busy VUs covers all of them.
+  const isSampled = !run.spec.plan.scenarios.every(({ executor }) => hasVuTime(executor));
   return Array.from({ length }, (_, index) => byIndex.get(index) ?? { ...NO_INTERVAL, index }).map((point) => ({
     t: (point.index * widthMs) / 1000,
     target: sum(run.spec.plan.scenarios.map((scenario) => meanTarget(scenario, point.index * widthMs, widthMs, clock))),
@@ -394,11 +407,40 @@ function seriesOf(
     p95: round(quantile(point.duration, 0.95)),
     p99: round(quantile(point.duration, 0.99)),
     agents: point.agents,
+    requests: round(point.requests * perSecond),
+    vus: Math.max(mean(point.vuMs, point.index), isSampled || point.vuMs === undefined ? (point.vus ?? 0) : 0),
+    ...(vuLedger !== null && { plannedVUs: mean(vuLedger.plannedMs[point.index], point.index) }),
+    ...memberChanges.get(point.index),
     ...(byIndex.has(point.index) ? { generator: verdictOf(point) } : {}),
-    ...nonZero({ lostVUs: meanVus(vuLedger?.lostMs[point.index] ?? 0, point.index * widthMs, widthMs, clock) }),
+    ...nonZero({ lostVUs: mean(vuLedger?.lostMs[point.index], point.index) }),
     ...(point.targetCpu !== undefined && { targetCpu: round(point.targetCpu) }),
     ...(point.targetMemory !== undefined && { targetMemory: point.targetMemory }),
   }));
+}
+
+type MemberChanges = Pick<SeriesPoint, "joined" | "left" | "lost">;
+
+/** Counts, for each interval, the members whose share began or ended in it. Agreed views set those times. */
+function memberChangesOf(
+  members: Members,
+  { startAtMs, elapsedMs }: Clock,
+  widthMs: number,
+): Map<number, MemberChanges> {
+  const changes = new Map<number, MemberChanges>();
+  const add = (kind: keyof MemberChanges, atMs: number): void => {
+    if (atMs <= startAtMs || atMs >= startAtMs + elapsedMs) return;
+    const index = Math.floor((atMs - startAtMs) / widthMs);
+    const { joined = 0, left = 0, lost = 0 } = changes.get(index) ?? {};
+    const counts = { joined, left, lost };
+    counts[kind]++;
+    changes.set(index, nonZero(counts));
+  };
+  for (const { state, fromMs, untilMs } of members.all()) {
+    if (fromMs >= untilMs) continue;
+    add("joined", fromMs);
+    add(state === "left" ? "left" : "lost", untilMs);
+  }
+  return changes;
 }
 
 function verdictOf({ bottleneck, strained }: Merged["intervals"][number]): GeneratorVerdict {
@@ -407,7 +449,8 @@ function verdictOf({ bottleneck, strained }: Merged["intervals"][number]): Gener
 
 /** Converts VU time to a mean number of VUs. The last interval of a run may be shorter than the others. */
 function meanVus(vuMs: number, fromMs: number, widthMs: number, clock: Clock): number {
-  return vuMs === 0 ? 0 : round(vuMs / Math.min(widthMs, clock.elapsedMs - fromMs));
+  const lastsMs = Math.min(widthMs, clock.elapsedMs - fromMs);
+  return lastsMs <= 0 ? 0 : round(vuMs / lastsMs);
 }
 
 /** Returns the series intervals that began before the end of the run. */
