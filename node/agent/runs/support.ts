@@ -33,6 +33,7 @@ export class RunSupport {
   readonly store: BlobStore;
   readonly preparations: Preparations;
   readonly work: RunWork;
+  readonly scripts: ScriptPolicy;
   readonly #files: SwarmFiles;
   readonly #options: SupportOptions;
   /** These controllers end the observation of the runs that have one. */
@@ -43,11 +44,12 @@ export class RunSupport {
     this.#options = options;
     this.store = new BlobStore(config.maxFilesBytes);
     this.#files = new SwarmFiles(this.store, network.blobs, () => this.#keepers());
+    this.scripts = new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member));
     this.preparations = new Preparations({
       store: this.store,
       files: this.#files,
       engine,
-      scripts: new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member)),
+      scripts: this.scripts,
       secrets: new SecretsDirectory(config.secretsDir, config.ownKeyFiles),
       log,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
