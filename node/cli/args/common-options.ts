@@ -88,6 +88,13 @@ export const OUTPUTS = [
     help: "write the summary as an HTML page with charts; - means stdout",
   },
   {
+    name: "csv",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "write the figures of each step as CSV; - means stdout",
+  },
+  {
     name: "markdown",
     type: "string",
     default: null,

@@ -33,7 +33,9 @@ export async function command({ values, positionals, io }: Invocation<"publish">
   const publication = { file, plan, key, operator };
   if (values.detach) {
     if (
-      [values.junit, values.html, values.markdown, values["summary-export"]].some((each) => each !== null) ||
+      [values.junit, values.html, values.csv, values.markdown, values["summary-export"]].some(
+        (each) => each !== null,
+      ) ||
       (values.json !== null && values.json !== "-")
     ) {
       throw new LoadswarmError(

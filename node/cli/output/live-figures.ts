@@ -28,6 +28,7 @@ function loadOf({ series }: Summary): Figure[] {
   return [
     { text: `${trim(point.started)}/s${plan}`, tone: isBehind ? "bad" : "plain" },
     { text: `p95 ${duration(point.p95)}`, tone: "plain" },
+    ...(point.vus === undefined ? [] : [{ text: `${trim(point.vus)} VUs`, tone: "plain" } as const]),
   ];
 }
 

@@ -1,4 +1,4 @@
-// Writes a run's summary as text, and optionally as JSON, JUnit XML, HTML or Markdown to files or stdout.
+// Writes a run's summary as text, and optionally as JSON, JUnit XML, HTML, CSV or Markdown to files or stdout.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -15,6 +15,7 @@ interface OutputFiles {
   readonly json: string | null;
   readonly junit: string | null;
   readonly html: string | null;
+  readonly csv?: string | null;
   readonly markdown?: string | null;
 }
 
@@ -31,6 +32,7 @@ const FORMATS = {
   junit,
   // The HTML renderer is imported on demand, so that it does not delay the start of a run.
   html: async (summary, listsAll) => (await import("../../summary/page.ts")).summaryPage(summary, null, listsAll),
+  csv: async (summary) => (await import("../../summary/csv.ts")).csv(summary),
   markdown: async (summary) => (await import("../../summary/markdown.ts")).markdown(summary),
 } as const satisfies Record<keyof OutputFiles, (summary: Summary, listsAll: boolean) => string | Promise<string>>;
 

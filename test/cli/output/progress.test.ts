@@ -108,7 +108,7 @@ it("bars, lines and notes show names as text", async () => {
 });
 
 it("the live view shows trouble, in colour only on a terminal without NO_COLOR", async () => {
-  const point = { t: 0, target: 50, started: 31, failed: 31, p50: 1, p95: 12, p99: 20, agents: 3 };
+  const point = { t: 0, target: 50, started: 31, failed: 31, p50: 1, p95: 12, p99: 20, agents: 3, vus: 7 };
   const troubled = fullSummary({
     state: "running",
     series: [point, { ...point, t: 1, started: 2 }],
@@ -130,7 +130,7 @@ it("the live view shows trouble, in colour only on a terminal without NO_COLOR",
     assert.equal(text.includes("\x1b[31m31/s of 50/s"), isTTY && env.NO_COLOR === undefined);
     for (const figure of [
       "31/s of 50/s",
-      "p95 12ms",
+      "p95 12ms, 7 VUs",
       "3 agents (1 lost)",
       "100% of requests failed",
       "422 Unprocessable Content (pay {bar})",
