@@ -32,7 +32,7 @@ export class Kafka extends BrokerProcess {
     const [port, tls, renamed, controller] = [await freePort(), await freePort(), await freePort(), await freePort()];
     kafka.port = port;
     kafka.url = `kafka://127.0.0.1:${port}`;
-    kafka.tlsUrl = `kafkas://localhost:${tls}`;
+    kafka.tlsUrl = `kafka+tls://localhost:${tls}`;
     kafka.renamedUrl = `kafka://127.0.0.1:${renamed}`;
     const listeners = Object.entries({ OPEN: port, SECURE: tls, RENAMED: renamed, CONTROLLER: controller });
     const security = "org.apache.kafka.common.security";

@@ -21,7 +21,7 @@ export class Nats extends BrokerProcess {
     const nats = new Nats();
     nats.port = await freePort();
     nats.url = `nats://127.0.0.1:${nats.port}`;
-    nats.tlsUrl = `natss://localhost:${nats.port}`;
+    nats.tlsUrl = `nats+tls://localhost:${nats.port}`;
     const permissions = `{ publish: { deny: "forbidden.>" }, subscribe: { deny: "forbidden.>" } }`;
     const user = `{ user: ${LOGIN.username}, password: "${LOGIN.password}", permissions: ${permissions} }`;
     const settings = [

@@ -1,7 +1,12 @@
-// Tells the load engine how to run amqp steps.
+// Tells the load engine how to run AMQP steps.
 
+import { createRequire } from "node:module";
 import { type Row, messageRow } from "../row.ts";
 
-export const ROW: Row<"amqp"> = messageRow(() => {
-  throw new Error("amqp has no driver");
+const require = createRequire(import.meta.url);
+
+export const ROW: Row<"amqp"> = messageRow(({ guard, counts }) => {
+  const { MessageDriver } = require("../socket/driver.ts") as typeof import("../socket/driver.ts");
+  const { AMQP_TRANSPORTS } = require("./transport.ts") as typeof import("./transport.ts");
+  return new MessageDriver(guard, counts, AMQP_TRANSPORTS);
 });

@@ -1,7 +1,12 @@
-// Tells the load engine how to run kafka steps.
+// Tells the load engine how to run Kafka steps.
 
+import { createRequire } from "node:module";
 import { type Row, messageRow } from "../row.ts";
 
-export const ROW: Row<"kafka"> = messageRow(() => {
-  throw new Error("kafka has no driver");
+const require = createRequire(import.meta.url);
+
+export const ROW: Row<"kafka"> = messageRow(({ guard, counts }) => {
+  const { MessageDriver } = require("../socket/driver.ts") as typeof import("../socket/driver.ts");
+  const { KAFKA_TRANSPORTS } = require("./transport.ts") as typeof import("./transport.ts");
+  return new MessageDriver(guard, counts, KAFKA_TRANSPORTS);
 });

@@ -1,0 +1,150 @@
+// Produces and reads Kafka records for one VU. Each record is one request, and it is never sent again.
+
+import { type Connection, type MessageRecord, murmur2, produceV7 } from "@platformatic/kafka";
+import type { PreparedRequest } from "../../base/driver.ts";
+import { type ErrorDetail, TIMED_OUT, errorDetail } from "../../base/error-details.ts";
+import { RequestError } from "../../base/outcome.ts";
+import type { Endpoint } from "../../base/socket.ts";
+import { bufferOf, headersOf } from "../broker/message.ts";
+import { type Done, LibraryTransport, whenWritten } from "../broker/transport.ts";
+import type { MessageCall } from "../socket/call.ts";
+import type { TransportEvents, Transports } from "../socket/channel.ts";
+import { Cluster, type Leaders } from "./cluster.ts";
+import { codeOf, kafkaErrorOf } from "./errors.ts";
+import { Reader } from "./reader.ts";
+
+type Receive = (payload: Uint8Array) => void;
+
+const ACKS: Readonly<Record<string, number>> = { all: -1, 1: 1, 0: 0 };
+
+const BEHIND_PROXY = errorDetail("other", "not sent: Kafka cannot pass through an HTTP proxy");
+const BAD_TOPIC = errorDetail("other", "not sent: the topic is not a valid Kafka topic name");
+const NO_PARTITION = new RequestError("refused", "UNKNOWN_TOPIC_OR_PARTITION: the topic has no such partition");
+
+/** A subscription has the same function on each of its connections, which therefore identifies it. */
+const readers = new WeakMap<Receive, Reader>();
+
+export const KAFKA_TRANSPORTS: Transports = {
+  tlsSchemes: ["kafka+tls:"],
+  unsendable({ message, network }) {
+    if ((network?.proxy ?? null) !== null) return BEHIND_PROXY;
+    return /^[\w.-]{1,249}$/.test(message!.values!["topic"]!) ? null : BAD_TOPIC;
+  },
+  open: (endpoint, events, request) => new KafkaTransport(endpoint, events, request),
+};
+
+class KafkaTransport extends LibraryTransport {
+  readonly #cluster: Cluster;
+  /** The first turn is random, or all VUs would begin with the same partition. */
+  #turn = Math.floor(Math.random() * 2 ** 20);
+
+  constructor(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest) {
+    super(events);
+    this.#cluster = new Cluster(endpoint, request, {
+      onSocket: (socket) => this.sockets.push(socket),
+      onSecure: (tlsMs) => events.onSecure(tlsMs),
+      onSocketClosed: (socket, isLast) => {
+        if (isLast) this.lose(socket.errored);
+        else this.forgetSocket(socket);
+      },
+    });
+    this.#cluster.open(request.origin).then(() => this.isClosed || events.onOpen(), this.lose);
+  }
+
+  override get openingTimeout(): ErrorDetail {
+    return this.sockets.length === 0 ? TIMED_OUT.resolving : super.openingTimeout;
+  }
+
+  subscribe(call: MessageCall, receive: Receive): void {
+    this.#subscribe(call, receive).catch(this.lose);
+  }
+
+  override destroy(): void {
+    this.#cluster.close();
+    super.destroy();
+  }
+
+  protected send(call: MessageCall, done: Done): void {
+    const leaders = this.#cluster.knownLeaders(call.request.message!.values!["topic"]!, call.startMs);
+    const partition = leaders === undefined ? undefined : this.#partitionOf(call, leaders);
+    const connection = this.#cluster.openConnectionTo(leaders?.[partition!]);
+    if (connection !== undefined) this.#produce(connection, partition!, call, done);
+    else this.#connectAndProduce(call, done, leaders, partition).catch((error) => this.#fail(call, error));
+  }
+
+  protected detailOf(error: unknown): ErrorDetail {
+    return kafkaErrorOf(error);
+  }
+
+  #partitionOf({ request: { message } }: MessageCall, leaders: Leaders): number {
+    const { key } = message!.values!;
+    const number = key === undefined ? this.#turn++ : murmur2(Buffer.from(key)) & 0x7fff_ffff;
+    return (message!.settings!["partition"] as number | undefined) ?? number % leaders.length;
+  }
+
+  async #connectAndProduce(call: MessageCall, done: Done, known?: Leaders, chosen?: number): Promise<void> {
+    const leaders = known ?? (await this.#cluster.findLeaders(call.request.message!.values!["topic"]!));
+    const partition = chosen ?? this.#partitionOf(call, leaders);
+    if (!(partition < leaders.length)) throw NO_PARTITION;
+    if (!this.mayContinue(call)) return;
+    const connection = await this.#cluster.connectionTo(leaders[partition]);
+    if (this.mayContinue(call)) this.#produce(connection, partition, call, done);
+  }
+
+  #produce(connection: Connection, partition: number, call: MessageCall, done: Done): void {
+    const message = call.request.message!;
+    const { topic, key } = message.values!;
+    const record: MessageRecord = { topic: topic!, partition, value: bufferOf(call.payload) };
+    if (key !== undefined) record.key = Buffer.from(key);
+    const headers = headersOf(message)?.map(
+      ([name, value]) => [Buffer.from(name), Buffer.from(String(value))] as const,
+    );
+    if (headers !== undefined) record.headers = new Map(headers);
+    const acks = ACKS[message.settings!["ack"] as string]!;
+    produceV7.api(connection, acks, Math.ceil(call.request.timeoutMs), [record], {}, (error) => {
+      if (error !== null) this.#fail(call, error);
+      else if (acks !== 0) this.acknowledge(call);
+      // The library calls back before it returns, and an iteration that ended there would start the next one within it.
+      else queueMicrotask(() => whenWritten(connection.socket, done));
+    });
+    if (acks !== 0) done();
+  }
+
+  /** A broker that has answered with an error code is still usable. Any other failure makes the client start afresh. */
+  #fail(call: MessageCall, error: unknown): void {
+    this.#cluster.forgetLeaders();
+    if (codeOf(error) !== undefined || error === NO_PARTITION) this.reject(call, kafkaErrorOf(error));
+    else this.lose(error);
+  }
+
+  /** A subscriber has connections of its own, because a broker answers nothing else while it holds a fetch. */
+  async #subscribe(call: MessageCall, receive: Receive): Promise<void> {
+    const topic = call.request.message!.values!["topic"]!;
+    const reader = readers.get(receive) ?? new Reader(topic, receive);
+    readers.set(receive, reader);
+    const leaders = await this.#cluster.findLeaders(topic);
+    const shares: [Connection, number[]][] = [];
+    for (const partitions of Map.groupBy(leaders.keys(), (partition) => leaders[partition]).values()) {
+      if (!this.mayContinue(call)) return;
+      const connection = await this.#cluster.connectionTo(leaders[partitions[0]!], topic);
+      await reader.seek(connection, partitions);
+      shares.push([connection, partitions]);
+    }
+    this.acknowledge(call);
+    await Promise.all(shares.map(([connection, partitions]) => this.#read(reader, connection, partitions)));
+  }
+
+  async #read(reader: Reader, connection: Connection, partitions: readonly number[]): Promise<void> {
+    try {
+      while (!this.isClosed) {
+        const response = await reader.fetch(connection, partitions);
+        if (this.isClosed) return;
+        this.countBytes();
+        reader.deliver(response);
+      }
+    } catch (error) {
+      if (codeOf(error) === "OFFSET_OUT_OF_RANGE") reader.reset();
+      throw error;
+    }
+  }
+}
