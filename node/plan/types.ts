@@ -262,7 +262,7 @@ export type RequestStep =
   | MqttStep
   | { [P in MessageProtocol]: MessageStep<P> }[MessageProtocol];
 /** The steps of these protocols keep all that is particular to them in `message`. */
-export type MessageProtocol = "ws" | "sse" | "nats" | "amqp" | "kafka";
+export type MessageProtocol = "ws" | "sse" | "nats" | "amqp" | "kafka" | "redis";
 export type Protocol = RequestStep["protocol"];
 
 export interface HttpStep extends Request {

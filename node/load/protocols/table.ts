@@ -31,6 +31,7 @@ const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   nats: () => (require("./nats/row.ts") as typeof import("./nats/row.ts")).ROW,
   amqp: () => (require("./amqp/row.ts") as typeof import("./amqp/row.ts")).ROW,
   kafka: () => (require("./kafka/row.ts") as typeof import("./kafka/row.ts")).ROW,
+  redis: () => (require("./redis/row.ts") as typeof import("./redis/row.ts")).ROW,
 };
 
 export function rowOf<P extends Protocol>(protocol: P): Row<P> {

@@ -63,6 +63,12 @@ const ROWS: Readonly<Record<Protocol, Row>> = {
     settings: "The Kafka client of each VU.",
     load: () => (require("./kafka.ts") as typeof import("./kafka.ts")).KAFKA,
   },
+  redis: {
+    keys: ["redis"],
+    schemes: { "redis:": 6379, "rediss:": 6379 },
+    settings: "The Redis connection of each VU.",
+    load: () => (require("./redis.ts") as typeof import("./redis.ts")).REDIS,
+  },
 };
 
 const NAMES = Object.keys(ROWS) as Protocol[];

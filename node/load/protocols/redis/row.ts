@@ -1,0 +1,12 @@
+// Tells the load engine how to run Redis steps.
+
+import { createRequire } from "node:module";
+import { type Row, messageRow } from "../row.ts";
+
+const require = createRequire(import.meta.url);
+
+export const ROW: Row<"redis"> = messageRow(({ guard, counts }) => {
+  const { MessageDriver } = require("../socket/driver.ts") as typeof import("../socket/driver.ts");
+  const { REDIS_TRANSPORTS } = require("./transport.ts") as typeof import("./transport.ts");
+  return new MessageDriver(guard, counts, REDIS_TRANSPORTS);
+});
