@@ -344,6 +344,8 @@ export interface MessageSettings {
   readonly sizeBytes?: number;
   /** The stamp of the delivery ledger overwrites the start of the payload, or replaces the marker in its text. */
   readonly stamp?: "start" | "marker";
+  /** A request has this if its VU starts the next iteration at once, so that failing quickly would make it spin. */
+  readonly waitsForBackoff?: boolean;
   /** This is set if the step subscribes to `values.topic` instead of publishing to it. */
   readonly subscription?: SubscriptionSettings;
 }

@@ -6,6 +6,7 @@ import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { MemberId } from "../records.ts";
+import { type Delivery, deliveryOf } from "./delivery.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { fromPositional, type Released } from "./released-format.ts";
 import { addCount, sum } from "./sums.ts";
@@ -47,6 +48,7 @@ export interface Merged {
   readonly refusals: readonly Refusal[];
   readonly unready: readonly Unready[];
   readonly intervals: readonly Interval[];
+  readonly delivery: Delivery["rows"] | null;
 }
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
@@ -60,12 +62,15 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
     (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
     rest.intervals,
   );
+  const isComplete = rest.done.size === rest.reported.size && snapshots.every(({ done }) => done);
+  const delivery = deliveryOf(planned, totals.series ?? [], isComplete);
   const readings = new Readings(
     [
       ...(plan.script === undefined ? [] : vuSeries(plan, intervals)),
       ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals)),
       ...released.series,
       ...(totals.series ?? []),
+      ...(delivery?.series ?? []),
     ],
     declaredBy(plan),
   );
@@ -77,6 +82,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
     errors: errorsOf(readings, released),
     refusals: totals.refusals ?? [],
     unready: totals.unready ?? [],
+    delivery: delivery?.rows ?? null,
     intervals,
   };
 }

@@ -124,6 +124,7 @@ export function summarise(
     metrics: metricsOf(merged, plan, seconds),
     scenarios,
     steps: stepsOf(merged),
+    ...(merged.delivery && { delivery: merged.delivery }),
     checks: checksOf(merged),
     ...checksByGroupOf(merged),
     ...groupsOf(merged),

@@ -162,6 +162,10 @@ export interface Sink {
   readonly vu?: number | undefined;
   /** The key identifies the run and the scenario that `vu` belongs to. */
   readonly scenarioKey?: string | undefined;
+  /** Only a scheduled run has its start in swarm time, and the clock that tells swarm time. */
+  readonly timing?: { readonly startAtMs: number; readonly clock: { nowMs(): number } } | undefined;
+  /** The driver calls this instead of `onSettled` if there was nothing to send. No request is recorded. */
+  onSkipped?(): void;
   /** The driver calls this exactly once for a request that was not aborted, possibly before `send` returns. */
   onSettled(exchange: Exchange): void;
   /** The driver asks this just before it writes a delayed request, such as one that had to connect first. */

@@ -61,7 +61,11 @@ export interface Row<P extends Protocol> {
 }
 
 /** Gives each request the step's `message`, with its `values` rendered. */
-export function compileMessage({ message }: { readonly message: MessageSettings }): CompiledSettings {
+export function compileMessage(
+  step: { readonly message: MessageSettings },
+  { scenario }: CompileContext,
+): CompiledSettings {
+  const message = "curve" in scenario.executor ? step.message : { ...step.message, waitsForBackoff: true };
   if (message.values === undefined) return { settingsOf: () => ({ message }) };
   return { templates: message.values, settingsOf: (values) => ({ message: { ...message, values } }) };
 }

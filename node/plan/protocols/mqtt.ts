@@ -4,6 +4,7 @@ import { template } from "../schema/step.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { flag, leaf, optional, present, readMatch, readText, struct } from "../syntax/schema-kit.ts";
 import { parseTemplate } from "../syntax/template.ts";
+import { SHARED_FILTER, matchesFilter } from "../syntax/topic-filter.ts";
 import { ms, readDuration } from "../syntax/units.ts";
 import type { MqttSettings } from "../types.ts";
 import { VARIABLE, brokerDefinition } from "./broker.ts";
@@ -12,8 +13,6 @@ import type { Written } from "./protocol.ts";
 const MAX_TEXT = 1_000;
 /** The keep-alive is a 16-bit number of seconds (MQTT 3.1.1, section 3.1.2.10). */
 const MAX_KEEP_ALIVE_MS = 65_535_000;
-/** Matches the start of a shared subscription's filter (MQTT 5, section 4.8.2). */
-const SHARED = /^\$share\/[^/]+\//;
 
 function readQos(input: unknown): Read<unknown> {
   return input === 0 || input === 1 || input === 2 ? good(input) : bad(`must be 0, 1 or 2, but is ${shown(input)}`);
@@ -42,16 +41,6 @@ function flawOf(topic: string, subscribes: boolean): string | null {
   if (!subscribes) return /[+#\0]/.test(topic) ? "must be one topic, without the wildcards + and #" : null;
   const isValid = !/\0|[^/][+#]|\+[^/]|#./s.test(topic);
   return isValid ? null : "must use + only for a whole level, and # only for the whole last level";
-}
-
-/** A variable may give several levels, but it is taken for one, as it nearly always is. */
-function matches(filter: string, topic: string): boolean {
-  const [wanted, levels] = [filter.replace(SHARED, "").split("/"), topic.split("/")];
-  if (topic.startsWith("$") && /^[+#]$/.test(wanted[0]!)) return false;
-  const isOpen = wanted.at(-1) === "#";
-  const fixed = isOpen ? wanted.slice(0, -1) : wanted;
-  const fits = isOpen ? levels.length >= fixed.length : levels.length === fixed.length;
-  return fits && fixed.every((level, i) => level === "+" || level === levels[i]);
 }
 
 const QOS = optional(
@@ -139,8 +128,9 @@ export const MQTT = brokerDefinition({
     ["2", true],
   ],
   flawOf,
-  matches,
-  isShared: (step) => SHARED.test(step["subscribe"] as string),
+  // A variable may give several levels, but it is taken for one, as it nearly always is.
+  matches: matchesFilter,
+  isShared: (step) => SHARED_FILTER.test(step["subscribe"] as string),
   finish(step, written, refuse) {
     const { message } = step;
     const settings: Written = message.settings!;

@@ -13,3 +13,18 @@ export const LEDGER_METRICS = {
   messages_duplicated: "counter",
   message_e2e_latency: "trend",
 } as const;
+
+/** The summary derives this gauge. It bounds the error that the agents' clocks add to `message_e2e_latency`. */
+export const E2E_ERROR = "message_e2e_error";
+
+/** The summary is computed from these series, and lists none of them. Times count from the start of the run. */
+export const LEDGER_SERIES = {
+  /** This trend has the time of each stamped message whose step succeeded. */
+  published: "loadswarm.published_at",
+  /** These trends have the times at which subscribers began and ceased to listen. */
+  joined: "loadswarm.joined_at",
+  left: "loadswarm.left_at",
+  /** This counts the stamped messages that a subscriber had not seen before. */
+  distinct: "loadswarm.distinct",
+  clockError: "loadswarm.clock_error",
+} as const;

@@ -52,7 +52,10 @@ describe("a message step", () => {
     const mqtt = { clientId: "device-{{ vu }}", username: "u" };
     const { name, body, message } = stepOf({ publish: "d/{{ vu }}", message: "21", qos: 2, retain: true }, { mqtt });
     assert.deepEqual([name, body], ["PUBLISH d/{{ vu }}", "21"]);
-    assert.deepEqual(message, { awaitsReply: true, mqtt: { topic: "d/{{ vu }}", qos: 2, retain: true, ...mqtt } });
+    assert.deepEqual(
+      [message.awaitsReply, message.mqtt],
+      [true, { topic: "d/{{ vu }}", qos: 2, retain: true, ...mqtt }],
+    );
   });
 
   it("may use a fixed number of connections, which also sets maxVUs", () => {
@@ -155,7 +158,7 @@ describe("a message target", () => {
     ["tcp://h", /must name its port, such as tcp:\/\/h:18000/],
     ["tcp://h:1/path", /must end after the port \(tcp:\/\/h:1\)/],
     ["mqtt://u:p@h", /must not contain credentials/],
-    ["ws://h:1", /must begin with http:\/\/, https:\/\/, tcp:\/\//],
+    ["ftp://h:1", /must begin with http:\/\/, https:\/\/, tcp:\/\//],
     ["udp://:1", /must/],
     ["udp://h:0", /must name its port/],
   ] as const) {

@@ -1,7 +1,7 @@
 // Tells the load engine how to run MQTT steps.
 
 import { createRequire } from "node:module";
-import { type Row, messageRow } from "../row.ts";
+import { type Row, compileMessage, messageRow } from "../row.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -11,8 +11,12 @@ export const ROW: Row<"mqtt"> = {
     const { MQTT_TRANSPORTS } = require("./transport.ts") as typeof import("./transport.ts");
     return new MessageDriver(guard, counts, MQTT_TRANSPORTS);
   }),
-  compile: ({ message }) => ({
-    templates: message.values!,
-    settingsOf: (values) => ({ message: { ...message, values, mqtt: { ...message.mqtt, ...values } } }),
-  }),
+  compile(step, context) {
+    const { values: templates, mqtt } = step.message;
+    const { message } = compileMessage(step, context).settingsOf(templates!);
+    return {
+      templates: templates!,
+      settingsOf: (values) => ({ message: { ...message!, values, mqtt: { ...mqtt, ...values } } }),
+    };
+  },
 };

@@ -1,84 +1,78 @@
-// Implements an MQTT 3.1.1 publisher. It connects to the broker, publishes messages, and waits for the acknowledgement
-// at QoS 1 and 2.
+// Implements a client of MQTT 3.1.1 and 5 that has one publication or subscription in flight at a time.
 
-import { randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
 import type { Socket } from "node:net";
-import { generate, type Packet, parser as newParser, writeToStream } from "mqtt-packet";
-import type { MqttSettings } from "../../../plan/types.ts";
+import type { Duplex } from "node:stream";
+import { generate, type IConnackPacket, type IPublishPacket, type Packet, parser as newParser } from "mqtt-packet";
+import { matchesFilter } from "../../../plan/syntax/topic-filter.ts";
+import type { PreparedRequest } from "../../base/driver.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/error-details.ts";
-import { type Body, piecesOf, sizeOf, writePieces } from "../../base/request-body.ts";
+import { SLICE_BYTES, piecesOf, sizeOf, writePieces } from "../../base/request-body.ts";
 import { type Endpoint, openingTimeoutOf } from "../../base/socket.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { Transport, TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
+import { type ConnectionSettings, KEEP_ALIVE_SECONDS, connectPacket, unsendable, withPayloadSize } from "./packets.ts";
+import { FIRST_FAILURE, refusalOf } from "./reasons.ts";
 
-/**
- * At most this many bytes of an incomplete packet are buffered. A broker only sends a publisher packets of a few bytes.
- */
+const require = createRequire(import.meta.url);
+
+/** At most this much of an incomplete packet is buffered. A broker sends a mere publisher only a few bytes. */
 const MAX_PACKET_BYTES = 65_536;
+const MAX_SUBSCRIBED_PACKET_BYTES = 32 * 2 ** 20;
 const MAX_PACKET_ID = 65_535;
-/** MQTT limits strings such as topics and client ids to this size (MQTT 3.1.1, section 1.5.3). */
-const MAX_STRING_BYTES = 65_535;
-/** A packet has less than 256 MiB after its fixed header, including the topic and the packet id. */
-const MAX_PAYLOAD_BYTES = 2 ** 28 - MAX_STRING_BYTES - 5;
 
-/** The index of an entry is its CONNACK return code (MQTT 3.1.1, section 3.2.2.3). */
-const REFUSALS = [
-  "accepted",
-  "unacceptable protocol version",
-  "client id rejected",
-  "server unavailable",
-  "bad user name or password",
-  "not authorized",
-];
+const NO_PAYLOAD = Buffer.alloc(0);
+const PINGREQ = generate({ cmd: "pingreq" });
+const DISCONNECT = generate({ cmd: "disconnect" });
+
 const AWAITING_CONNACK = timedOut("waiting for the broker's CONNACK");
+const AWAITING_PINGRESP = timedOut("waiting for the broker's PINGRESP");
 const NOT_MQTT = errorDetail("protocol", "malformed response: not an MQTT packet");
 const SECOND_CONNACK = errorDetail("protocol", "malformed response: a second CONNACK");
-const TOO_LARGE = errorDetail("too_large", `the broker sent a packet larger than ${MAX_PACKET_BYTES / 1024} KiB`);
-
-// By default mqtt-packet precomputes all 16-bit numbers before its first packet, which costs each thread 74 ms and 21
-// MB.
-writeToStream.cacheNumbers = false;
-
-/** Returns an error if the topic or the credentials are not valid in MQTT after their variables have been filled in. */
-export function unsendable(
-  { topic, clientId = "", username = "", password = "" }: MqttSettings,
-  body: Body | null,
-): ErrorDetail | null {
-  if (typeof body === "object" && sizeOf(body) > MAX_PAYLOAD_BYTES)
-    return errorDetail("other", "not sent: the payload is too large for an MQTT packet");
-  const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
-  if (!isShort) return errorDetail("other", "not sent: the MQTT topic, client id or login is longer than 65,535 bytes");
-  if (topic === "") return errorDetail("other", "not sent: the MQTT topic is empty");
-  return /[+#\0]/.test(topic)
-    ? errorDetail("other", "not sent: the MQTT topic has a wildcard or a null character")
-    : null;
-}
 
 export const MQTT_TRANSPORTS: Transports = {
   tlsSchemes: ["mqtts:", "mqtt+wss:"],
-  unsendable: ({ message, body }) => unsendable(message!.mqtt!, body),
-  open: (endpoint, events, { message }) => new MqttTransport(endpoint, events, message!.mqtt!),
+  unsendable,
+  open: (endpoint, events, request) => new MqttTransport(endpoint, events, request),
 };
 
-export class MqttTransport implements Transport {
+class MqttTransport implements Transport {
   readonly #socket: Socket;
+  /** Packets pass through this, which is the socket itself or a WebSocket on it. */
+  #stream: Duplex;
   readonly #events: TransportEvents;
+  readonly #options: { readonly protocolVersion: 4 | 5 };
   #id = 0;
   #isAccepted = false;
-  /** The acknowledgement that the message in flight needs next, or null if it needs none (MQTT 3.1.1, section 4.3). */
-  #awaited: "puback" | "pubrec" | "pubcomp" | null = null;
+  /** The acknowledgement that the call in flight needs next, or null if it needs none (MQTT 3.1.1, section 4.3). */
+  #awaited: "puback" | "pubrec" | "pubcomp" | "suback" | null = null;
+  #maxPacketBytes = MAX_PACKET_BYTES;
+  #receivers: Map<string, (payload: Uint8Array) => void> | null = null;
+  /** These messages of QoS 2 were received and are not released yet. The broker may repeat them. */
+  #unreleased: Set<number> | null = null;
+  /** Other packets wait here while a large payload is written in slices. */
+  #held: Buffer[] | null = null;
+  #keepAlive: NodeJS.Timeout | undefined;
+  #hasWritten = false;
+  /** This counts the keep-alive's ticks since a PINGREQ that has no response, and is 0 without one. */
+  #pingTicks = 0;
 
-  constructor(endpoint: Endpoint, events: TransportEvents, login: MqttSettings) {
+  constructor(endpoint: Endpoint, events: TransportEvents, { message, origin }: PreparedRequest) {
+    const {
+      version,
+      path = "/mqtt",
+      keepAliveSeconds = KEEP_ALIVE_SECONDS,
+      cleanSession,
+    } = (message!.settings ?? {}) as ConnectionSettings;
     this.#events = events;
-    const parser = newParser();
-    parser.on("packet", (packet) => this.#onPacket(packet));
-    parser.on("error", () => events.onLost(NOT_MQTT));
-    this.#socket = openStream(endpoint, events, () => void this.#socket.write(connectPacket(login)));
-    this.#socket.on("data", (bytes: Buffer) => {
-      events.onBytes(bytes.length);
-      if (!this.#isAccepted && isTlsAlert(bytes)) return events.onLost(PLAIN_TO_TLS);
-      if (parser.parse(bytes) > MAX_PACKET_BYTES) events.onLost(TOO_LARGE);
+    this.#options = { protocolVersion: version === 5 ? 5 : 4 };
+    // A kept session delivers its messages before the client has subscribed again.
+    if (cleanSession === false) this.#maxPacketBytes = MAX_SUBSCRIBED_PACKET_BYTES;
+    this.#stream = this.#socket = openStream(endpoint, events, () => {
+      if (origin.startsWith("mqtt+ws")) this.#upgrade(`ws://${new URL(origin).host}${path}`);
+      this.#read(keepAliveSeconds);
+      this.#stream.write(connectPacket(message!, events.clientId));
     });
   }
 
@@ -91,90 +85,157 @@ export class MqttTransport implements Transport {
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const { body, message } = call.request;
-    const { topic, qos, retain } = message!.mqtt!;
-    this.#id = (this.#id % MAX_PACKET_ID) + 1;
+    const { payload } = call;
+    const { topic, qos, retain } = call.request.message!.mqtt!;
+    const isWhole = typeof payload === "string" || (Buffer.isBuffer(payload) && payload.length < SLICE_BYTES);
     this.#awaited = qos === 0 ? null : qos === 1 ? "puback" : "pubrec";
-    const bytes = generate({
-      cmd: "publish",
-      topic,
-      payload: typeof body === "string" ? body : "",
-      qos,
-      retain,
-      dup: false,
-      messageId: this.#id,
-    });
-    if (body === null || typeof body === "string") {
+    this.#hasWritten = true;
+    const messageId = this.#nextId();
+    const bytes = generate(
+      { cmd: "publish", topic, payload: isWhole ? payload : "", qos, retain, dup: false, messageId },
+      this.#options,
+    );
+    if (isWhole) {
       call.bytesSent += bytes.length;
-      return void this.#socket.write(bytes, done);
+      return void this.#stream.write(bytes, done);
     }
-    const pieces = [withPayloadSize(bytes, sizeOf(body)), ...piecesOf(body)];
+    const pieces = [withPayloadSize(bytes, sizeOf(payload)), ...piecesOf(payload)];
     call.bytesSent += sizeOf(pieces);
-    writePieces(this.#socket, pieces, done);
+    const held: Buffer[] = (this.#held = []);
+    writePieces(this.#stream, pieces, (error) => {
+      this.#held = null;
+      for (const packet of held) this.#send(packet);
+      done(error);
+    });
   }
 
-  /** Sends DISCONNECT if the session is established, so that the broker does not treat the client as lost. */
+  subscribe(call: MessageCall, receive: (payload: Uint8Array) => void): void {
+    const { topic, qos } = call.request.message!.mqtt!;
+    // Messages may arrive before the SUBACK (MQTT 3.1.1, section 3.8.4).
+    (this.#receivers ??= new Map()).set(topic, receive);
+    this.#maxPacketBytes = MAX_SUBSCRIBED_PACKET_BYTES;
+    this.#awaited = "suback";
+    const bytes = generate(
+      { cmd: "subscribe", messageId: this.#nextId(), subscriptions: [{ topic, qos }] },
+      this.#options,
+    );
+    call.bytesSent += bytes.length;
+    this.#send(bytes);
+  }
+
+  /** Sends DISCONNECT if the session is established, so that the broker does not publish the will. */
   end(): void {
-    if (this.#isAccepted) this.#socket.end(generate({ cmd: "disconnect" }));
-    else this.#socket.destroy();
+    if (!this.#isAccepted) return this.destroy();
+    clearInterval(this.#keepAlive);
+    this.#receivers = null;
+    this.#isAccepted = false;
+    this.#stream.end(DISCONNECT);
   }
 
   destroy(): void {
+    clearInterval(this.#keepAlive);
+    this.#receivers = null;
     this.#socket.destroy();
   }
 
+  #nextId(): number {
+    return (this.#id = (this.#id % MAX_PACKET_ID) + 1);
+  }
+
+  #send(packet: Buffer): void {
+    this.#hasWritten = true;
+    if (this.#held !== null) this.#held.push(packet);
+    else if (this.#stream.writable) this.#stream.write(packet);
+  }
+
+  #upgrade(url: string): void {
+    const { overWebSocket } = require("./websocket.ts") as typeof import("./websocket.ts");
+    this.#stream = overWebSocket(this.#socket, url, MAX_SUBSCRIBED_PACKET_BYTES);
+    this.#stream.on("error", ({ message }) =>
+      this.#events.onLost(errorDetail("protocol", `WebSocket: ${message.slice(0, 100)}`)),
+    );
+  }
+
+  #read(keepAliveSeconds: number): void {
+    const events = this.#events;
+    const parser = newParser(this.#options);
+    parser.on("packet", (packet) =>
+      packet.cmd === "connack" ? this.#onConnack(packet, keepAliveSeconds) : this.#onPacket(packet),
+    );
+    parser.on("error", () => events.onLost(NOT_MQTT));
+    this.#stream.on("data", (bytes: Buffer) => {
+      events.onBytes(bytes.length);
+      this.#pingTicks = 0;
+      if (!this.#isAccepted && isTlsAlert(bytes)) return events.onLost(PLAIN_TO_TLS);
+      if (parser.parse(bytes) > this.#maxPacketBytes)
+        events.onLost(
+          errorDetail("too_large", `the broker sent a packet larger than ${this.#maxPacketBytes / 1024} KiB`),
+        );
+    });
+  }
+
+  #onConnack({ reasonCode, returnCode, properties }: IConnackPacket, keepAliveSeconds: number): void {
+    // A second CONNACK is an error, because handling it would send the message twice.
+    if (this.#isAccepted) return this.#events.onLost(SECOND_CONNACK);
+    const code = reasonCode ?? returnCode ?? -1;
+    if (code !== 0) return this.#events.onLost(refusalOf("connack", code));
+    this.#isAccepted = true;
+    const seconds = properties?.serverKeepAlive ?? keepAliveSeconds;
+    if (seconds > 0 && !this.#socket.destroyed)
+      this.#keepAlive = setInterval(() => this.#tick(), seconds * 500).unref();
+    this.#events.onOpen();
+  }
+
+  /** Runs twice in each keep-alive period, so the client is never silent for longer than one. */
+  #tick(): void {
+    if (this.#pingTicks > 0 && this.#pingTicks++ >= 2) return this.#events.onLost(AWAITING_PINGRESP);
+    if (!this.#hasWritten && this.#pingTicks === 0) {
+      this.#send(PINGREQ);
+      this.#pingTicks = 1;
+    }
+    this.#hasWritten = false;
+  }
+
   #onPacket(packet: Packet): void {
-    if (packet.cmd === "connack") {
-      // A second CONNACK is an error, because handling it would send the message twice.
-      if (this.#isAccepted) return this.#events.onLost(SECOND_CONNACK);
-      const code = packet.returnCode ?? -1;
-      if (code !== 0)
-        return this.#events.onLost(errorDetail("refused", `CONNACK ${code}: ${REFUSALS[code] ?? "refused"}`));
-      this.#isAccepted = true;
-      this.#events.onOpen();
+    if (packet.cmd === "publish") this.#onMessage(packet);
+    else if (packet.cmd === "disconnect") this.#events.onLost(refusalOf("disconnect", packet.reasonCode ?? 0));
+    else if (packet.cmd === "pubrel") {
+      this.#unreleased?.delete(packet.messageId!);
+      this.#acknowledge("pubcomp", packet.messageId!);
     } else if (packet.messageId === this.#id && this.#events.inFlight !== null) this.#onAcknowledgement(packet);
   }
 
-  #onAcknowledgement({ cmd }: Packet): void {
-    if (cmd !== "puback" && cmd !== "pubrec" && cmd !== "pubcomp") return;
+  #onMessage({ topic, payload, qos, retain, messageId }: IPublishPacket): void {
+    if (qos > 0) this.#acknowledge(qos === 1 ? "puback" : "pubrec", messageId!);
+    if (qos === 2) {
+      if ((this.#unreleased ??= new Set()).has(messageId!)) return;
+      this.#unreleased.add(messageId!);
+    }
+    // A retained message was published before the subscription, so its stamp would not time the broker.
+    const bytes = retain ? NO_PAYLOAD : (payload as Buffer);
+    const isOnly = this.#receivers?.size === 1;
+    for (const [filter, receive] of this.#receivers ?? []) if (isOnly || matchesFilter(filter, topic)) receive(bytes);
+  }
+
+  #acknowledge(cmd: "puback" | "pubrec" | "pubrel" | "pubcomp", messageId: number): void {
+    this.#send(generate({ cmd, messageId, reasonCode: 0 }, this.#options));
+  }
+
+  #onAcknowledgement(packet: Packet): void {
+    const { cmd } = packet;
+    if (cmd !== "puback" && cmd !== "pubrec" && cmd !== "pubcomp" && cmd !== "suback") return;
     // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's
     // QoS.
     const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
     if (cmd !== this.#awaited && !isRepeated) {
       return this.#events.onLost(errorDetail("protocol", `malformed response: ${cmd.toUpperCase()} out of turn`));
     }
-    this.#awaited = cmd === "pubrec" ? "pubcomp" : null;
-    if (cmd === "pubrec") this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
+    const code = Number(packet.cmd === "suback" ? (packet.granted[0] ?? FIRST_FAILURE) : (packet.reasonCode ?? 0));
+    this.#awaited = cmd === "pubrec" && code < FIRST_FAILURE ? "pubcomp" : null;
+    // A refused subscription ends the connection, so that the next attempts back off.
+    if (code >= FIRST_FAILURE && cmd === "suback") this.#events.onLost(refusalOf(cmd, code));
+    else if (code >= FIRST_FAILURE) this.#events.onRejected(refusalOf(cmd, code));
+    else if (cmd === "pubrec") this.#acknowledge("pubrel", this.#id);
     else this.#events.onReply();
   }
-}
-
-/**
- * Changes the remaining length of a packet without a payload, so that the payload can follow it without being copied
- * (MQTT 3.1.1, section 2.2.3).
- */
-function withPayloadSize(packet: Buffer, payloadBytes: number): Buffer {
-  let at = 1;
-  while (packet[at]! >= 128) at++;
-  const variableHeader = packet.subarray(at + 1);
-  const fixedHeader = [packet[0]!];
-  let length = variableHeader.length + payloadBytes;
-  for (; length >= 128; length >>>= 7) fixedHeader.push((length & 127) | 128);
-  return Buffer.concat([Buffer.of(...fixedHeader, length), variableHeader]);
-}
-
-/** Builds the CONNECT packet. Keep-alive is disabled, because a publisher's own messages show that it is alive. */
-function connectPacket({ clientId = `loadswarm-${randomUUID()}`, username, password }: MqttSettings): Buffer {
-  const name = username === undefined ? {} : { username };
-  const secret = password === undefined ? {} : { password: Buffer.from(password) };
-  return generate({
-    cmd: "connect",
-    protocolId: "MQTT",
-    protocolVersion: 4,
-    clean: true,
-    clientId,
-    keepalive: 0,
-    ...name,
-    ...secret,
-  });
 }

@@ -1,10 +1,11 @@
 // Holds the state of one in-flight socket message. The call ends when the message is sent or, if it awaits a reply,
 // when the reply arrives.
 
-import type { Exchange } from "../../base/driver.ts";
+import type { Exchange, Sink } from "../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT, timedOut } from "../../base/error-details.ts";
 import type { Body } from "../../base/request-body.ts";
 import { HttpCall } from "../http/call.ts";
+import type { Stream, Subscriber } from "./ledger.ts";
 
 const UNACKNOWLEDGED = timedOut("waiting for the broker's acknowledgement");
 const NO_LINE_END = timedOut("waiting for the line feed that ends the reply");
@@ -20,6 +21,9 @@ export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
   /** A transport sends this in place of the request's body, because it may be generated or stamped. */
   payload: Body = this.request.body ?? "";
+  /** A message with a stamp has its stream, and a subscription has its subscriber and the receiver of its messages. */
+  stream: Stream | null = null;
+  subscription: { readonly subscriber: Subscriber; receive(payload: Uint8Array): void } | null = null;
 
   /** Returns nothing, because socket messages have no headers. */
   override values(): string[] {
@@ -29,6 +33,21 @@ export class MessageCall extends HttpCall {
   /** Takes a piece of the reply. Returns false if the reply exceeds a size limit. */
   receive(bytes: Buffer, from = 0, to = bytes.length): boolean {
     return this.acceptBody(bytes, from, to);
+  }
+
+  /** Ends the call after a pause, without a request having been made. */
+  skip(sink: Sink, pauseMs: number): this {
+    this.#after(pauseMs, () => this.settle(null) && sink.onSkipped?.());
+    return this;
+  }
+
+  failAfter(error: ErrorDetail, pauseMs: number): void {
+    this.#after(pauseMs, () => this.fail(error));
+  }
+
+  #after(pauseMs: number, end: () => unknown): void {
+    if (pauseMs > 0) setTimeout(end, Math.min(pauseMs + 1, this.request.timeoutMs / 2));
+    else end();
   }
 
   override expire(): void {
@@ -44,7 +63,7 @@ export class MessageCall extends HttpCall {
 
   #timeoutError(): ErrorDetail {
     if (this.writtenMs === 0) return TIMED_OUT.sending;
-    if (this.request.message?.mqtt !== undefined) return UNACKNOWLEDGED;
+    if (!/^(?:tcp|tls|udp):/.test(this.request.origin)) return UNACKNOWLEDGED;
     return this.firstByteMs > 0 ? NO_LINE_END : TIMED_OUT.waiting;
   }
 }

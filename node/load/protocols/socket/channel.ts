@@ -8,6 +8,11 @@ import type { ErrorDetail } from "../../base/error-details.ts";
 import { errorOf } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { Carrier, MessageCall } from "./call.ts";
+import type { Device } from "./device.ts";
+import { fillerOf } from "./filler.ts";
+
+/** A connection that has lasted this long ends the backoff, even if the target has never replied. */
+const STABLE_MS = 1000;
 
 /** Opens the connections of one protocol. */
 export interface Transports {
@@ -39,6 +44,8 @@ export interface Transport {
 
 /** The events that a transport reports to its channel. */
 export interface TransportEvents {
+  /** This generated client id is unique, and the same for all of a VU's connections to the target. */
+  readonly clientId: string;
   /** Called when the TLS handshake is complete, with its duration. */
   onSecure(tlsMs: number): void;
   /** Called when the transport is ready for messages. */
@@ -60,19 +67,26 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   /** The pool's turn count when this channel was last used. */
   lastUsedTurn = 0;
   readonly #transport: Transport;
+  readonly #device: Device;
   readonly #beganMs = monotonicMs();
   readonly #onClosed: () => void;
   #tlsMs = 0;
   #isOpen = false;
+  #hasSent = false;
   /** True if the connection is to be closed after the message in flight. */
   #isRetired = false;
   #call: MessageCall | null = null;
   /** The bytes received while no message was in flight. They are attributed to the next message. */
   #unsolicitedBytes = 0;
 
-  constructor(open: (events: TransportEvents) => Transport, onClosed: () => void) {
+  constructor(device: Device, open: (events: TransportEvents) => Transport, onClosed: () => void) {
+    this.#device = device;
     this.#onClosed = onClosed;
     this.#transport = open(this);
+  }
+
+  get clientId(): string {
+    return this.#device.id;
   }
 
   get inFlight(): MessageCall | null {
@@ -104,6 +118,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   }
 
   onOpen(): void {
+    if (this.isClosed) return;
     this.#isOpen = true;
     const call = this.#call;
     if (call === null) return;
@@ -125,6 +140,12 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   onReply(): void {
     const call = this.#call;
     this.#call = null;
+    // A transport that has to prepare a message may find that the lease has lapsed, and the call has then ended.
+    if (call?.isSettled === false) {
+      call.stream?.confirm();
+      call.subscription?.subscriber.confirm();
+    }
+    if (call?.request.message?.awaitsReply === true) this.#device.backoff.succeed();
     if (this.#isRetired) this.end();
     call?.succeed(monotonicMs());
   }
@@ -138,7 +159,11 @@ export class Channel implements Carrier, TransportEvents, Renewable {
 
   onLost(errorDetail: ErrorDetail): void {
     const call = this.#call;
-    this.#close((transport) => transport.destroy());
+    if (this.#isOpen && !this.isClosed && monotonicMs() - this.#beganMs > STABLE_MS) this.#device.backoff.succeed();
+    // A target may close each connection after one message, which is no reason to wait.
+    const isOrderly = call === null && errorDetail.kind === "reset" && this.#hasSent;
+    if (isOrderly) this.#device.backoff.succeed();
+    this.#close((transport) => transport.destroy(), errorDetail);
     call?.fail(errorDetail);
   }
 
@@ -153,9 +178,10 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     this.#close((transport) => (isIdle ? transport.end() : transport.destroy()));
   }
 
-  #close(how: (transport: Transport) => void): void {
+  #close(how: (transport: Transport) => void, error: ErrorDetail | null = null): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.#device.onClosed(error, this.#call !== null);
     this.#call = null;
     how(this.#transport);
     this.#onClosed();
@@ -164,6 +190,14 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   #write(call: MessageCall): void {
     call.bytesReceived += this.#unsolicitedBytes;
     this.#unsolicitedBytes = 0;
+    this.#hasSent = true;
+    if (call.subscription !== null) {
+      call.writtenMs = monotonicMs();
+      return this.#transport.subscribe!(call, call.subscription.receive);
+    }
+    const sizeBytes = call.request.message?.sizeBytes;
+    if (call.stream !== null) call.payload = call.stream.stamped(call.request);
+    else if (sizeBytes !== undefined) call.payload = fillerOf(sizeBytes);
     this.#transport.write(call, (error) => {
       if (call.isSettled || this.#call !== call) return;
       if (error !== undefined && error !== null) return this.onLost(errorOf(error));

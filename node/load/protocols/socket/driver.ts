@@ -1,14 +1,16 @@
-// Sends messages over TCP, TLS, UDP and MQTT. Like a real device, each VU has its own connection to each target.
+// Sends messages over TCP, TLS and UDP, and to brokers. Like a real device, each VU has its own connection to each target.
 
 import { monotonicMs } from "../../base/clock.ts";
 import { Deadlines } from "../../base/deadlines.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../../base/driver.ts";
+import { CLIENT_CLOSED } from "../../base/error-details.ts";
 import type { TargetGuard } from "../../base/guard.ts";
 import type { OpenCount } from "../../base/open-count.ts";
 import { type Endpoint, endpointOf } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MessageCall } from "./call.ts";
 import { Channel, type Transports } from "./channel.ts";
+import { Device } from "./device.ts";
 import { TcpTransport } from "./tcp-transport.ts";
 import { UdpTransport } from "./udp-transport.ts";
 
@@ -23,11 +25,15 @@ const SOCKETS: Transports = {
  */
 const MAX_IDLE_TURNS = 32;
 
+/** A flow that only subscribes finds out within this time that its connection has ended. */
+const SUBSCRIBER_PAUSE_MS = 100;
+
 /** The connections from one scenario's VUs to one target. */
 interface Pool {
   readonly endpoint: Endpoint;
   /** The channels by VU number, with the least recently used one first. */
   readonly channels: Map<number, Channel>;
+  readonly devices: Map<number, Device>;
   /** The VU that sent last. `turns` counts how often the sending VU has changed. */
   vu: number;
   turns: number;
@@ -53,38 +59,60 @@ export class MessageDriver implements Driver {
     const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request);
     const { refusal } = pool.endpoint;
     if (refusal !== null) return new Unsent(refusal, sink);
+    const vu = sink.vu ?? 0;
+    let device = pool.devices.get(vu);
+    if (device === undefined) pool.devices.set(vu, (device = new Device()));
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
-    this.#channelOf(pool, sink.vu ?? 0, request).send(call);
+    const { stamp, subscription, values } = request.message!;
+    if (stamp !== undefined) call.stream = device.streamOf(values!["topic"]!, sink);
+    if (subscription !== undefined) {
+      const subscriber = device.subscriberOf(values!["topic"]!, sink, subscription.isShared);
+      if (subscriber.isActive) return call.skip(sink, subscription.pauses ? SUBSCRIBER_PAUSE_MS : 0);
+      // An agent without a lease must not take messages, because another one may already run this VU.
+      const receive = (subscriber.receiver ??= (payload) =>
+        sink.mayBegin() ? subscriber.receive(payload) : release(pool, vu));
+      call.subscription = { subscriber, receive };
+    }
+    const error = device.unreported ?? (pool.channels.has(vu) ? null : device.backoff.errorAt(nowMs));
+    device.unreported = null;
+    if (error === null) this.#channelOf(pool, vu, request).send(call);
+    else call.failAfter(error, request.message!.waitsForBackoff === true ? device.backoff.untilMs - nowMs : 0);
     return call;
   }
 
   /** Closes the connections of VUs that have moved to another thread or agent. */
   forget(scenarioKey: string, vus: readonly number[]): void {
-    for (const [key, { channels }] of this.#pools) {
-      if (key.startsWith(`${scenarioKey} `)) for (const vu of vus) channels.get(vu)?.end();
+    for (const [key, pool] of this.#pools) {
+      if (key.startsWith(`${scenarioKey} `)) for (const vu of vus) release(pool, vu);
     }
   }
 
   /** Closes all connections of a run that has ended. */
   end(run: string): void {
-    for (const [key, { channels }] of this.#pools) {
-      if (!key.startsWith(`${run}/`)) continue;
-      for (const channel of channels.values()) channel.end();
-      this.#pools.delete(key);
-    }
+    this.#closePools(`${run}/`);
   }
 
   close(): void {
-    for (const { channels } of this.#pools.values()) for (const channel of channels.values()) channel.end();
-    this.#pools.clear();
+    this.#closePools("");
+  }
+
+  #closePools(prefix: string): void {
+    for (const [key, pool] of this.#pools) {
+      if (!key.startsWith(prefix)) continue;
+      for (const vu of pool.devices.keys()) release(pool, vu);
+      this.#pools.delete(key);
+    }
   }
 
   #poolOf(key: string, { origin, network }: PreparedRequest): Pool {
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const channels = new Map<number, Channel>();
+      const url = new URL(origin);
+      const endpoint = endpointOf(url, this.#guard, () => channels.values(), { network });
       pool = {
-        endpoint: endpointOf(new URL(origin), this.#guard, () => channels.values(), { network }),
+        endpoint: { ...endpoint, isTls: endpoint.isTls || this.#transports.tlsSchemes.includes(url.protocol) },
+        devices: new Map(),
         channels,
         vu: -1,
         turns: 0,
@@ -102,14 +130,16 @@ export class MessageDriver implements Driver {
     channels.delete(vu);
     channels.set(vu, channel);
     channel.lastUsedTurn = pool.turns;
-    const [oldest] = channels.values();
-    if (oldest!.inFlight === null && pool.turns - oldest!.lastUsedTurn > MAX_IDLE_TURNS * channels.size) oldest!.end();
+    const [oldestVu, oldest] = channels.entries().next().value!;
+    const isUnused = oldest.inFlight === null && pool.turns - oldest.lastUsedTurn > MAX_IDLE_TURNS * channels.size;
+    if (isUnused && !pool.devices.get(oldestVu)!.isSubscribed) release(pool, oldestVu);
     return channel;
   }
 
-  #open({ endpoint, channels }: Pool, vu: number, request: PreparedRequest): Channel {
+  #open({ endpoint, channels, devices }: Pool, vu: number, request: PreparedRequest): Channel {
     this.#count.begin();
     const channel: Channel = new Channel(
+      devices.get(vu)!,
       (events) => this.#transports.open(endpoint, events, request),
       () => {
         this.#count.end();
@@ -118,4 +148,14 @@ export class MessageDriver implements Driver {
     );
     return channel;
   }
+}
+
+/** Closes a VU's connection, and forgets the VU. */
+function release({ channels, devices }: Pool, vu: number): void {
+  const channel = channels.get(vu);
+  const call = channel?.inFlight;
+  channel?.end();
+  devices.get(vu)?.leave();
+  devices.delete(vu);
+  call?.fail(CLIENT_CLOSED);
 }

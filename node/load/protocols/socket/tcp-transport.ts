@@ -52,7 +52,7 @@ export class TcpTransport implements Transport {
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const { body } = call.request;
+    const body = call.payload;
     call.bytesSent += sizeOf(body);
     if (typeof body === "string") this.#socket.write(body, done);
     else writePieces(this.#socket, piecesOf(body), done);

@@ -24,7 +24,7 @@ export class UdpTransport implements Transport {
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const pieces = piecesOf(call.request.body);
+    const pieces = piecesOf(call.payload);
     call.bytesSent += sizeOf(pieces);
     this.#socket!.send(pieces, done);
   }

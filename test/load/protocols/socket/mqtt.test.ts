@@ -7,6 +7,7 @@ import { generate, parser } from "mqtt-packet";
 import type { Exchange } from "../../../../node/load/base/driver.ts";
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
 import { OpenCount } from "../../../../node/load/base/open-count.ts";
+import { MQTT_TRANSPORTS } from "../../../../node/load/protocols/mqtt/transport.ts";
 import { MessageDriver } from "../../../../node/load/protocols/socket/driver.ts";
 import type { MqttSettings } from "../../../../node/plan/types.ts";
 import { Mosquitto, mosquittoMissing } from "../../../support/mosquitto.ts";
@@ -16,7 +17,7 @@ const skip = process.env["CI"] === undefined && mosquittoMissing !== null ? mosq
 const LOGIN = { username: "ä user", password: "a secret" };
 
 function setUp(t: TestContext) {
-  const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), new OpenCount());
+  const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), new OpenCount(), MQTT_TRANSPORTS);
   t.after(() => driver.close());
   return (origin: string, body: string, settings: Partial<MqttSettings>, vu = 0, timeoutMs = 5_000) => {
     const message = {

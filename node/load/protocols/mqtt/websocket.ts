@@ -1,0 +1,11 @@
+// Carries MQTT over WebSocket (MQTT 3.1.1, section 6), on a socket that the guard has already allowed.
+
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { WebSocket, createWebSocketStream } from "ws";
+
+/** The URL always has the scheme ws, because TLS is the socket's business. */
+export function overWebSocket(socket: Socket, url: string, maxPayload: number): Duplex {
+  const options = { createConnection: () => socket, perMessageDeflate: false, maxPayload };
+  return createWebSocketStream(new WebSocket(url, "mqtt", options));
+}
