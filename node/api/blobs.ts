@@ -1,6 +1,6 @@
 // Defines the route that uploads one file of a plan. The body goes straight into the agent's store as it arrives.
 
-import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Draft } from "../agent/files/blob-store.ts";
@@ -40,7 +40,7 @@ export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
 }
 
 /** Resolves to whether the body had the expected hash. */
-async function receive(body: IncomingMessage, draft: Draft): Promise<boolean> {
+export async function receive(body: Readable, draft: Draft): Promise<boolean> {
   const paused = setTimeout(() => body.destroy(), MAX_PAUSE_MS);
   try {
     for await (const chunk of body) {

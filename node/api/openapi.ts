@@ -54,6 +54,29 @@ const SWARM = shape("Information about the swarm", {
   members: list(shape("An agent", MEMBER)),
 });
 
+const FLAG = { type: "boolean" };
+const PUBLISHED = shape("The published run", {
+  ...RUN,
+  members: NUMBER,
+  acceptedBy: TEXT,
+  created: CREATED,
+  warnings: list(DIAGNOSTIC),
+});
+const PROBLEM = shape("A problem, with its position if that is in the main file", {
+  message: TEXT,
+  line: NUMBER,
+  column: NUMBER,
+  hint: TEXT,
+});
+const UPLOAD = {
+  consumes: ["multipart/form-data"],
+  body: shape("What to run", {
+    source: { ...TEXT, description: "A URL, or the name of the uploaded file that is the plan or script" },
+    options: { ...TEXT, description: 'Flags of `loadswarm publish` as JSON, such as {"rate": 5, "env": ["A=b"]}' },
+    file: list({ type: "string", format: "binary", description: "A file, whose name is its relative path" }),
+  }),
+};
+
 /** The document of an agent with tokens has these fields. */
 export const NEEDS_TOKEN = {
   components: { securitySchemes: { token: { type: "http", scheme: "bearer" } as const } },
@@ -71,15 +94,33 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/runs": {
     consumes: ["application/yaml", "application/json"],
     body: { type: "object", description: "A plan, as specified by docs/plan.schema.json" },
+    response: { 201: PUBLISHED },
+  },
+  "POST /api/v1/start": { ...UPLOAD, response: { 201: PUBLISHED } },
+  "POST /api/v1/validate": {
+    ...UPLOAD,
     response: {
-      201: shape("The published run", {
-        ...RUN,
+      200: shape("The result", { ok: FLAG, faults: list(PROBLEM), warnings: list(PROBLEM), description: TEXT }),
+    },
+  },
+  "GET /api/v1/status": {
+    response: {
+      200: shape("The state of the swarm, and the caller's rights", {
+        name: TEXT,
+        version: TEXT,
         members: NUMBER,
-        acceptedBy: TEXT,
-        created: CREATED,
-        warnings: list(DIAGNOSTIC),
+        unreachable: NUMBER,
+        quorum: FLAG,
+        others: list(shape("Another agent", { name: TEXT, api: TEXT })),
+        readOnly: FLAG,
+        asksOperators: FLAG,
+        scriptRefusal: { type: ["string", "null"], description: "Why the agent takes no uploaded script" },
       }),
     },
+  },
+  "GET /api/v1/runs/:run/download": {
+    produces: ["application/octet-stream"],
+    response: { 200: { ...TEXT, description: "The file" } },
   },
   "GET /api/v1/runs": {
     response: {

@@ -1,18 +1,19 @@
-// Serves the HTML pages: an overview of the swarm and its runs, and a report for each run.
+// Serves the HTML pages: the one that loads the console, and a report for each run.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { printable } from "../common/printable.ts";
 import { withoutSamples } from "../summary/failures.ts";
 import { percent } from "../summary/format.ts";
-import { html } from "../summary/markup.ts";
-import { bad, pageOf, table } from "../summary/page-parts.ts";
+import { html, type Markup } from "../summary/markup.ts";
+import { bad, table } from "../summary/page-parts.ts";
 import { summaryPage } from "../summary/page.ts";
+import { assets } from "./console/assets.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
 const HTML = "text/html; charset=utf-8";
 
-/** Pages reload at this interval. Each reload of a report queries the whole swarm, so a shorter one would cost more. */
+/** A report reloads at this interval. Each reload queries the whole swarm, so a shorter one would cost more. */
 const REFRESH_S = 5;
 
 /** Tables are cut off at this many rows. Rendering thousands would block the main thread and delay lease renewals. */
@@ -23,13 +24,30 @@ const REPORT_QUERY = {
   properties: { samples: { type: "string", enum: ["yes", "no"], description: "With no, failures have no samples" } },
 } as const;
 
+/** The console may load only its own files, may not be framed, and cannot turn a text into markup or code. */
+const CONSOLE_HEADERS = {
+  "content-security-policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; " +
+    "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  "x-content-type-options": "nosniff",
+  "referrer-policy": "same-origin",
+  "cache-control": "no-store",
+};
+
+const ICON =
+  "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 24 24' fill='%232f81f7'%3E" +
+  "%3Ccircle cx='12' cy='6' r='5'/%3E%3Ccircle cx='5' cy='18' r='5'/%3E%3Ccircle cx='19' cy='18' r='5'/%3E%3C/svg%3E";
+
 const NO_QUORUM = "no quorum: this agent cannot reach a majority of the swarm";
 
 export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
-  const summary = "Show this agent, its swarm and its runs, as plain text or as HTML for browsers";
+  const summary = "Show this agent and its swarm as plain text, or the console for browsers";
   server.get("/", { schema: { summary } }, async ({ headers }, reply) => {
-    if (headers.accept?.includes("text/html")) return reply.type(HTML).send(frontPage(agent()));
-    return reply.type("text/plain; charset=utf-8").send(frontText(agent()));
+    reply.header("vary", "accept");
+    if (!headers.accept?.includes("text/html")) return reply.type("text/plain; charset=utf-8").send(frontText(agent()));
+    // The browser asks for the assets next, and gets the error then if there is one.
+    assets().catch(() => {});
+    return reply.type(HTML).headers(CONSOLE_HEADERS).send(consolePage(agent()));
   });
 
   const report = "Show a run's summary as an HTML page that reloads while the run is active";
@@ -55,7 +73,18 @@ function frontText(agent: Agent): string {
   return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
-function frontPage(agent: Agent): string {
+/** The paths are relative, so that the console also works below a proxy's prefix. */
+function consolePage(agent: Agent): string {
+  return html`<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>loadswarm</title><link rel="icon" href="${ICON}"><link rel="stylesheet" href="console/main.css">
+<script type="module" src="console/main.js"></script></head>
+<body><div id="console"></div><noscript><main>${overview(agent)}</main></noscript></body></html>
+`.text;
+}
+
+/** Browsers without JavaScript show this overview in place of the console. */
+function overview(agent: Agent): Markup[] {
   const members = agent.members();
   const runs = agent.runs();
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
@@ -78,7 +107,7 @@ function frontPage(agent: Agent): string {
       percent(share),
     ]);
   const hidden = members.length - memberRows.length;
-  return pageOf(`loadswarm: ${self}`, REFRESH_S, [
+  return [
     html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
     ...(agent.hasQuorum() ? [] : [html`<p class="bad">${NO_QUORUM}</p>`]),
     ...(runs.length === 0
@@ -87,5 +116,5 @@ function frontPage(agent: Agent): string {
     ...table("Runs", ["run", "plan", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),
     ...(hidden > 0 ? [html`<p class="run">and ${hidden} more</p>`] : []),
-  ]);
+  ];
 }

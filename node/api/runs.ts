@@ -165,7 +165,7 @@ function changeIn(body: string): Change {
   );
 }
 
-function publishedBody(agent: Agent, { run, created, warnings }: Extract<Published, { ok: true }>): object {
+export function publishedBody(agent: Agent, { run, created, warnings }: Extract<Published, { ok: true }>): object {
   return {
     run: run.spec.id,
     plan: run.spec.plan.name,

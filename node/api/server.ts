@@ -17,6 +17,10 @@ import { Authentication } from "./access/authentication.ts";
 import { type Certificate, keepRenewing, readCertificate } from "./access/certificate.ts";
 import { TokenFile } from "./access/tokens.ts";
 import { blobRoutes } from "./blobs.ts";
+import { assetRoutes } from "./console/assets.ts";
+import { statusRoute } from "./console/status.ts";
+import { uploadRoutes } from "./console/uploads.ts";
+import { downloadRoute } from "./downloads.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
 import { documented, NEEDS_TOKEN } from "./openapi.ts";
@@ -57,7 +61,7 @@ export async function serveApi(
   // Clients send YAML and JSON under many content types, so every body is passed on as plain text.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", { parseAs: "buffer" }, async (_request: unknown, body: Buffer) => textOf(body));
-  await restrictAccess(server, config, log);
+  const authentication = await restrictAccess(server, config, log);
   await server.register(swagger, {
     openapi: {
       openapi: "3.1.0",
@@ -81,6 +85,10 @@ export async function serveApi(
     targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);
     pageRoutes(scope, up);
+    downloadRoute(scope, up);
+    assetRoutes(scope);
+    statusRoute(scope, up, (request) => authentication?.isReadOnly(request) ?? false);
+    await scope.register(async (uploads) => uploadRoutes(uploads, up));
     healthRoutes(scope, up);
     scope.get("/api/v1/openapi.json", { schema: { summary: "Get this OpenAPI document" } }, async () =>
       server.swagger(),
@@ -92,7 +100,11 @@ export async function serveApi(
 }
 
 /** Makes every request pass the check of its token, if the agent has tokens, and the check of its origin. */
-async function restrictAccess(server: FastifyInstance, { apiAccess }: ApiConfig, log: Logger): Promise<void> {
+async function restrictAccess(
+  server: FastifyInstance,
+  { apiAccess }: ApiConfig,
+  log: Logger,
+): Promise<Authentication | null> {
   const { tokenFile, tls, hosts } = apiAccess;
   const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
   if (authentication !== null) addAudit(server, authentication, log);
@@ -107,6 +119,7 @@ async function restrictAccess(server: FastifyInstance, { apiAccess }: ApiConfig,
       hint: `use the command line or curl, and address the agent as localhost or ${others}`,
     });
   });
+  return authentication;
 }
 
 /** Serves only probes and metrics, on a port that is safe to open to other machines. Throws ADDRESS_IN_USE. */

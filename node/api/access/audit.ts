@@ -12,6 +12,8 @@ const REFUSALS = new Set([401, 403, 429]);
 
 const ACTIONS: Readonly<Record<string, string>> = {
   "POST /api/v1/runs": "publish",
+  "POST /api/v1/start": "publish",
+  "POST /api/v1/validate": "validate",
   "POST /tests": "publish",
   "PUT /api/v1/blobs/:sha256": "upload",
   "PATCH /api/v1/runs/:run": "scale",

@@ -32,6 +32,10 @@ export class Authentication {
     return this.#known.get(request)?.name ?? null;
   }
 
+  isReadOnly(request: FastifyRequest): boolean {
+    return this.#known.get(request)?.isReadOnly ?? false;
+  }
+
   /** Resolves to true if the request may proceed. Otherwise the refusal has been sent. */
   async admits(request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
     const presented = tokenIn(request.headers.authorization);

@@ -1,0 +1,40 @@
+// Defines the route that tells the console how the swarm is, and what its user may do.
+
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import type { Agent } from "../../agent/agent.ts";
+import { ownVersion } from "../../agent/version.ts";
+import type { Status } from "../../common/console-api.ts";
+
+const MAX_OTHERS = 3;
+
+export function statusRoute(
+  server: FastifyInstance,
+  agent: () => Agent,
+  isReadOnly: (request: FastifyRequest) => boolean,
+): void {
+  const summary = "Count the swarm's members, and say what the caller may do on this agent";
+  const version = ownVersion();
+  server.get("/api/v1/status", { schema: { summary } }, async (request): Promise<Status> => {
+    const running = agent();
+    const members = running.members();
+    const others = members.values().filter(({ id, state, api }) => id !== running.member && state === "alive" && api);
+    return {
+      name: members.find(({ id }) => id === running.member)?.name || running.member,
+      version,
+      members: members.length,
+      unreachable: members.filter(({ state }) => state === "unreachable").length,
+      quorum: running.hasQuorum(),
+      others: Array.from(others.take(MAX_OTHERS), ({ name, api }) => ({ name, api })),
+      readOnly: isReadOnly(request),
+      asksOperators: running.asksOperators,
+      scriptRefusal: await scriptRefusalOf(running),
+    };
+  });
+}
+
+/** Even the validation of a script runs its init code, so it needs the same permission as an unsigned run. */
+export async function scriptRefusalOf(agent: Agent): Promise<string | null> {
+  if (agent.asksOperators) return "it runs only scripts that an operator has signed";
+  // No plan has an empty hash, so the exception for the agent's own --publish script does not apply.
+  return (await agent.support()).scripts.refusalOf("");
+}

@@ -1,0 +1,51 @@
+// Defines what the console, the agent's API and the process that loads an upload tell each other.
+
+/** An upload may have this size. The process that loads it holds it in memory twice. */
+export const MAX_UPLOAD_BYTES = 64 * 2 ** 20;
+
+/** The response of GET /api/v1/status. It stays small in a swarm of any size, because every console polls it. */
+export interface Status {
+  readonly name: string;
+  readonly version: string;
+  readonly members: number;
+  readonly unreachable: number;
+  readonly quorum: boolean;
+  /** The console offers these agents if its own stops responding. */
+  readonly others: readonly { readonly name: string; readonly api: string }[];
+  readonly readOnly: boolean;
+  readonly asksOperators: boolean;
+  /** Says why this agent takes no uploaded script, or is null if it takes them. */
+  readonly scriptRefusal: string | null;
+}
+
+/** A problem of a URL, a plan or a script. It has a position if it is in the main file. */
+export interface Problem {
+  readonly message: string;
+  readonly line?: number;
+  readonly column?: number;
+  readonly hint?: string;
+}
+
+/** The response of POST /api/v1/validate. */
+export interface Validation {
+  readonly ok: boolean;
+  readonly faults: readonly Problem[];
+  readonly warnings: readonly Problem[];
+  /** A valid source has a description of its load, as `loadswarm validate` prints it. */
+  readonly description?: string;
+}
+
+/** The process that loads an upload writes this to stdout. */
+export interface LoadedUpload extends Validation {
+  readonly document?: string;
+  /** Each of these files has been written to the folder of the results, named by its hash. */
+  readonly blobs?: readonly { readonly sha256: string; readonly sizeBytes: number }[];
+}
+
+/** The process that loads an upload gets this as its argument. */
+export interface UploadJob {
+  readonly contentType: string;
+  readonly scriptRefusal: string | null;
+  /** The folder for the results. It is null if the upload is only validated. */
+  readonly results: string | null;
+}

@@ -1,0 +1,64 @@
+// Calls the API of the agent that served the page. The browser adds the token that the user gave it.
+
+import type { Problem } from "../../common/console-api.ts";
+import { printableLines } from "../../common/printable.ts";
+
+/** `fetch` refuses a URL with credentials, which a relative one would take over from the address bar. */
+const BASE = new URL("api/v1/", location.origin + location.pathname).href;
+
+/** An agent that has frozen keeps its connections open, so a read must give up by itself. */
+const READ_TIMEOUT_MS = 15_000;
+
+export class ApiError extends Error {
+  /** The status is 0 if no response arrived. */
+  readonly status: number;
+  readonly problems: readonly Problem[];
+
+  constructor(status: number, problems: readonly Problem[]) {
+    super(problems[0]!.message);
+    this.status = status;
+    this.problems = problems;
+  }
+}
+
+export const urlOf = (path: string): string => BASE + path;
+export const runPath = (run: string): string => `runs/${encodeURIComponent(run)}`;
+
+/** Resolves to the body of the response. Rejects with an `ApiError`. */
+export async function fetchText(path: string, init: RequestInit = {}): Promise<string> {
+  const signal = init.method === undefined ? AbortSignal.timeout(READ_TIMEOUT_MS) : null;
+  let [status, text] = [0, ""];
+  try {
+    const response = await fetch(urlOf(path), { cache: "no-store", signal, ...init });
+    text = await response.text();
+    status = response.status;
+  } catch {
+    throw new ApiError(0, [{ message: "the agent does not respond" }]);
+  }
+  if (status < 300) return text;
+  throw new ApiError(status, problemsIn(text) ?? [{ message: `the response has the status ${status}` }]);
+}
+
+export async function send<T>(method: string, path: string, body?: BodyInit, signal?: AbortSignal): Promise<T> {
+  return parsed(await fetchText(path, { method, body: body ?? null, signal: signal ?? null }));
+}
+
+/** Control characters become visible escapes, because the bidirectional ones would reorder the page. */
+export function parsed<T>(text: string): T {
+  return JSON.parse(text, (_key, value) => (typeof value === "string" ? printableLines(value) : value));
+}
+
+export function problemsOf(error: unknown): readonly Problem[] {
+  return error instanceof ApiError ? error.problems : [{ message: String(error) }];
+}
+
+/** Returns null for a body that is not the agent's, such as the error page of a proxy. */
+function problemsIn(text: string): readonly Problem[] | null {
+  try {
+    const { error, hint, faults } = parsed<{ error?: string; hint?: string; faults?: Problem[] }>(text);
+    if (faults?.length) return faults;
+    return error === undefined ? null : [{ message: error, ...(hint ? { hint } : {}) }];
+  } catch {
+    return null;
+  }
+}

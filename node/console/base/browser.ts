@@ -1,0 +1,58 @@
+// Connects components to the state of the browser: the address, the title, the colour scheme and the tab's storage.
+
+import { useEffect, useState } from "preact/hooks";
+
+/** Returns the link to a view. Views live in the fragment, so that the agent serves one page for all. */
+export function linkTo(...parts: readonly string[]): string {
+  return `#/${parts.map(encodeURIComponent).join("/")}`;
+}
+
+export function useRoute(): string[] {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => {
+    const changed = () => setHash(location.hash);
+    addEventListener("hashchange", changed);
+    changed();
+    return () => removeEventListener("hashchange", changed);
+  }, []);
+  try {
+    return hash.split("/").slice(1).map(decodeURIComponent);
+  } catch {
+    return [];
+  }
+}
+
+export function useTitle(title: string): void {
+  useEffect(() => void (document.title = `${title} · loadswarm`), [title]);
+}
+
+/** Like `useState`, but the value survives a reload. A browser may forbid storage, and then it does not. */
+export function useStored<T>(key: string, initial: T, place: "sessionStorage" | "localStorage" = "sessionStorage") {
+  const [value, setValue] = useState<T>(() => {
+    try {
+      return JSON.parse(window[place].getItem(`loadswarm.${key}`) ?? "null") ?? initial;
+    } catch {
+      return initial;
+    }
+  });
+  const store = (next: T): void => {
+    setValue(next);
+    try {
+      window[place].setItem(`loadswarm.${key}`, JSON.stringify(next));
+    } catch {
+      // The value still lasts as long as its component.
+    }
+  };
+  return [value, store] as const;
+}
+
+/** Returns whether the page is dark, and a function that switches. Until then, the page follows the system. */
+export function useTheme(): [isDark: boolean, toggle: () => void] {
+  const [chosen, choose] = useStored("theme", "system", "localStorage");
+  const [system] = useState(() => matchMedia("(prefers-color-scheme: dark)"));
+  const [isSystemDark, setSystemDark] = useState(system.matches);
+  useEffect(() => system.addEventListener("change", () => setSystemDark(system.matches)), []);
+  const isDark = chosen === "system" ? isSystemDark : chosen === "dark";
+  document.documentElement.dataset["theme"] = isDark ? "dark" : "light";
+  return [isDark, () => choose(isDark !== isSystemDark ? "system" : isDark ? "light" : "dark")];
+}

@@ -1,0 +1,60 @@
+// Keeps a resource of the API fresh. Every request stands alone, so any agent behind a load balancer may answer it.
+
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ApiError, fetchText, parsed } from "./api.ts";
+
+/** A large response costs the agent more, so each of this many characters adds a second to the interval. */
+const CHARS_PER_EXTRA_SECOND = 100_000;
+const RETRY_MS = 1500;
+/** The interval of a resource that has come to rest doubles up to this. */
+const MAX_INTERVAL_MS = 20_000;
+
+export interface Polled<T> {
+  /** The last value stays while requests fail. */
+  readonly value: T | null;
+  readonly error: ApiError | null;
+  refresh(): void;
+}
+
+/** Polls `path`, except while the tab is hidden. `isAtRest` tells a value that is not expected to change. */
+export function usePoll<T>(path: string, intervalMs: number, isAtRest?: (value: T) => boolean): Polled<T> {
+  const [state, setState] = useState<Omit<Polled<T>, "refresh"> & { path?: string }>({ value: null, error: null });
+  const refresh = useRef(() => {});
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let value: T | null = null;
+    let [turn, delayMs, lastText] = [0, intervalMs, ""];
+    const poll = async (): Promise<void> => {
+      clearTimeout(timer);
+      if (document.hidden && turn > 0) return;
+      const own = ++turn;
+      const result = await fetchText(path).catch((error: ApiError) => error);
+      if (own !== turn) return;
+      let error = result instanceof ApiError ? result : null;
+      try {
+        if (typeof result === "string") {
+          const isSame = result === lastText;
+          if (!isSame) [value, lastText] = [parsed<T>(result), result];
+          const usualMs = intervalMs + (1000 * result.length) / CHARS_PER_EXTRA_SECOND;
+          delayMs = isSame && isAtRest?.(value!) ? Math.min(MAX_INTERVAL_MS, 2 * delayMs) : usualMs;
+        }
+      } catch {
+        error = new ApiError(0, [{ message: "the response is not an agent's" }]);
+      }
+      setState({ value, error, path });
+      // Each request with a rejected token makes the browser ask for another.
+      if (error?.status !== 401) timer = setTimeout(poll, error === null ? delayMs : RETRY_MS);
+    };
+    refresh.current = () => void poll();
+    const listener = refresh.current;
+    document.addEventListener("visibilitychange", listener);
+    listener();
+    return () => {
+      turn++;
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", listener);
+    };
+  }, [path]);
+  const { value, error } = state.path === path ? state : { value: null, error: null };
+  return { value, error, refresh: () => refresh.current() };
+}

@@ -1,0 +1,31 @@
+// Formats numbers and times for the console. Durations, sizes and shares use the notation of the summary.
+
+import { trim } from "../../summary/format.ts";
+
+const GROUPED = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
+
+export function number(value: number): string {
+  return Math.abs(value) < 10 ? trim(value) : GROUPED.format(value);
+}
+
+export function counted(count: number, noun: string): string {
+  return `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Formats seconds as `1:05` or `2:01:05`. */
+export function clock(seconds: number): string {
+  const whole = Math.floor(seconds);
+  const [hours, minutes] = [Math.floor(whole / 3600), Math.floor(whole / 60) % 60];
+  const two = (part: number) => String(part).padStart(2, "0");
+  return `${hours > 0 ? `${hours}:${two(minutes)}` : minutes}:${two(whole % 60)}`;
+}
+
+export function dateText(time: string): string {
+  return new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+}
+
+/** Makes a sentence of one of the API's messages, unless it begins with a name such as that of a file. */
+export function sentence(text: string): string {
+  const start = /^[a-z]+ /.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
+  return /[.?!]$/.test(start) ? start : `${start}.`;
+}

@@ -1,0 +1,123 @@
+// Shows the failures, thresholds, checks and metrics of a run.
+
+import type { VNode } from "preact";
+import { printable } from "../../common/printable.ts";
+import type { Failure, Summary, ThresholdResult, Trend } from "../../core/summary-type.ts";
+import { hasEnded, isFailing } from "../../summary/exit-code.ts";
+import { causeOf, sampleOf } from "../../summary/failures.ts";
+import { bytes, percent } from "../../summary/format.ts";
+import { hintFor } from "../../summary/hints.ts";
+import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
+import { Badge, Bar, Empty } from "../base/parts.tsx";
+import { type Column, Table } from "../base/table.tsx";
+import { number } from "../base/words.ts";
+
+const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
+const nameOf = ({ name }: { name: string }): string => name;
+
+export function Failures({ summary: { failures = [] } }: { summary: Summary }): VNode {
+  if (failures.length === 0) return <Empty>Nothing has failed.</Empty>;
+  const explained = (failure: Failure) => (
+    <>
+      <span class="bad">{causeOf(failure)}</span>
+      {sampleOf(failure) !== null && <code class="sample">{sampleOf(failure)}</code>}
+      {hintFor(failure) !== null && <p class="faint">{hintFor(failure)}</p>}
+    </>
+  );
+  return (
+    <Table<Failure>
+      title="Failures"
+      rows={failures}
+      keyOf={({ name, kind, status, reason }) => JSON.stringify([name, kind, status, reason])}
+      columns={[
+        { title: "Count", value: ({ count }) => count },
+        { title: "Name", kind: "text", value: nameOf, cell: ({ name }) => <span class="name">{name}</span> },
+        { title: "Reason and sample", kind: "wide", value: causeOf, cell: explained },
+      ]}
+    />
+  );
+}
+
+export function Checks({ summary }: { summary: Summary }): VNode {
+  const checks = Object.entries(summary.checks).map(([name, { passes, fails }]) => {
+    return { name, passes, fails, share: passes + fails === 0 ? null : passes / (passes + fails) };
+  });
+  if (checks.length + summary.thresholds.length === 0) return <Empty>This run has no thresholds and no checks.</Empty>;
+  const badge = (result: ThresholdResult) => {
+    if (!result.ok)
+      return isFailing(result) ? <Badge text="failed" tone="bad" /> : <Badge text="warning" tone="warn" />;
+    return hasEnded(summary) ? <Badge text="passed" tone="good" /> : <Badge text="met so far" tone="" />;
+  };
+  return (
+    <>
+      <Table<ThresholdResult>
+        title="Thresholds"
+        rows={summary.thresholds}
+        keyOf={({ metric, expression, level }) => `${metric} ${expression} ${level}`}
+        columns={[
+          { title: "Metric", kind: "wide", value: ({ metric }) => metric },
+          { title: "Must be", kind: "text", value: ({ expression }) => expression },
+          { title: "Is", value: ({ value }) => value, cell: (result) => measuredText(result, summary) },
+          { title: "Result", value: ({ ok }) => Number(!ok), cell: badge },
+        ]}
+      />
+      <Table
+        title="Checks"
+        rows={checks}
+        keyOf={nameOf}
+        columns={[
+          NAME,
+          { title: "Passed", value: ({ passes }) => passes },
+          { title: "Failed", value: ({ fails }) => fails },
+          {
+            title: "Success",
+            value: ({ share }) => share,
+            cell: ({ share }) =>
+              share === null ? "never ran" : <Bar fraction={share} text={percent(share)} tone="good" />,
+          },
+        ]}
+      />
+    </>
+  );
+}
+
+type NamedTrend = Trend & { name: string };
+
+const TREND_COLUMNS: Column<NamedTrend>[] = [
+  NAME,
+  { title: "Count", value: ({ count }) => count },
+  ...(["avg", "min", "med", "p(90)", "p(95)", "p(99)", "p(99.9)", "max"] as const).map((field) => ({
+    title: field,
+    value: (trend: NamedTrend) => trend[field],
+    cell: (trend: NamedTrend) => trendValue(trend.name, trend[field]),
+  })),
+];
+
+export function Metrics({ summary: { metrics, status, requests } }: { summary: Summary }): VNode {
+  const all = Object.entries(metrics);
+  const trends = all.flatMap(([name, metric]) => (isTrend(metric) && metric.count > 0 ? [{ ...metric, name }] : []));
+  const others = all.flatMap(([name, metric]) =>
+    isTrend(metric) ? [] : [{ name, type: metric.type, text: figuresOf(name, metric).join(", ") }],
+  );
+  const traffic = [
+    ...Object.entries(status).map(([code, count]) => ({ name: `Status ${printable(code)}`, text: number(count) })),
+    { name: "Requests without a response", text: number(requests.unanswered) },
+    { name: "Received", text: bytes(requests.bytesReceived) },
+    { name: "Sent", text: bytes(requests.bytesSent) },
+  ];
+  const value: Column<{ text: string }> = { title: "Value", value: ({ text }) => text };
+  const trendsOf = (custom: boolean) => trends.filter(({ name }) => isCustom(name) === custom);
+  return (
+    <>
+      <Table title="Custom trends" rows={trendsOf(true)} keyOf={nameOf} columns={TREND_COLUMNS} />
+      <Table
+        title="Counters, gauges and rates"
+        rows={others}
+        keyOf={nameOf}
+        columns={[NAME, { title: "Type", kind: "text", value: ({ type }) => type }, value]}
+      />
+      <Table title="Times" rows={trendsOf(false)} keyOf={nameOf} columns={TREND_COLUMNS} />
+      <Table title="Responses" rows={traffic} keyOf={nameOf} columns={[NAME, value]} />
+    </>
+  );
+}

@@ -1,0 +1,106 @@
+// Shows one run: its state, controls, key figures and warnings, and a tab for each kind of detail.
+
+import type { VNode } from "preact";
+import type { Status } from "../../common/console-api.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { hasEnded, isFailing } from "../../summary/exit-code.ts";
+import { causeOf } from "../../summary/failures.ts";
+import { outcomeOf } from "../../summary/outcome.ts";
+import { warningsOf, warningText } from "../../summary/warnings.ts";
+import { runPath } from "../base/api.ts";
+import { linkTo, useTitle } from "../base/browser.ts";
+import { Badge, Empty, Notice, Problems, Tabs } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
+import { clock, dateText, number, sentence } from "../base/words.ts";
+import { Charts } from "./charts.tsx";
+import { Controls, isPaused } from "./controls.tsx";
+import { Checks, Failures, Metrics } from "./details.tsx";
+import { Downloads } from "./downloads.tsx";
+import { Logs } from "./logs.tsx";
+import { Statistics, useEarlier } from "./statistics.tsx";
+import { Tiles } from "./tiles.tsx";
+
+export function Run({ run, tab = "charts", status }: { run: string; tab?: string | undefined; status: Status }) {
+  const { value: summary, error, refresh } = usePoll<Summary>(runPath(run), 1000, hasEnded);
+  const earlier = useEarlier(summary);
+  useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
+  if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
+  const failed = (summary.failures ?? []).reduce((sum, { count }) => sum + count, 0);
+  const unmet =
+    summary.thresholds.filter(isFailing).length + Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
+  const views: [name: string, view: VNode | undefined, alerts?: number][] = [
+    ["Charts", <Charts summary={summary} />],
+    ["Statistics", <Statistics summary={summary} earlier={earlier} />],
+    ["Failures", <Failures summary={summary} />, failed],
+    ["Checks", <Checks summary={summary} />, unmet],
+    ["Metrics", <Metrics summary={summary} />],
+    ["Logs", summary.script && <Logs run={run} />],
+    ["Download", <Downloads summary={summary} />],
+  ];
+  const offered = views.filter(([, view]) => view !== undefined);
+  const [current, view] = offered.find(([name]) => name.toLowerCase() === tab) ?? offered[0]!;
+  const tabs = offered.map(([name, , alerts]) => ({
+    name,
+    link: linkTo("runs", run, name.toLowerCase()),
+    isCurrent: name === current,
+    alerts: alerts ? number(alerts) : null,
+  }));
+  return (
+    <>
+      <div class="heading">
+        <Title summary={summary} />
+        {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
+      </div>
+      {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
+      {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
+      <Tiles summary={summary} />
+      <Warnings summary={summary} showsFailure={current !== "Failures"} />
+      <Tabs label="Details of the run" tabs={tabs} />
+      {view}
+    </>
+  );
+}
+
+function progressOf({ scenarios }: Summary): number {
+  return Math.min(1, ...Object.values(scenarios).map(({ progress }) => progress));
+}
+
+function Title({ summary }: { summary: Summary }): VNode {
+  const { run, plan, startedAt, durationSeconds, plannedSeconds, targets = [] } = summary;
+  const outcome = outcomeOf(summary);
+  const isLive = !hasEnded(summary) && outcome.tone === "";
+  const length = plannedSeconds === undefined || hasEnded(summary) ? "" : ` of ${clock(plannedSeconds)}`;
+  const facts = [clock(durationSeconds) + length, ...targets.slice(0, 3), startedAt && dateText(startedAt), run];
+  return (
+    <div>
+      <h1>
+        {plan}{" "}
+        {isLive && isPaused(summary) ? (
+          <Badge text="paused" tone="warn" />
+        ) : (
+          <Badge text={outcome.text} tone={isLive ? "live" : outcome.tone} />
+        )}
+      </h1>
+      <p class="faint">{facts.filter(Boolean).join(" · ")}</p>
+    </div>
+  );
+}
+
+/** A change of the load is left out, because the charts mark it. */
+function Warnings({ summary, showsFailure }: { summary: Summary; showsFailure: boolean }): VNode | null {
+  const warnings = warningsOf(summary).filter(({ topic }) => topic !== "load changed");
+  const failure = showsFailure ? summary.failures?.[0] : undefined;
+  if (warnings.length === 0 && failure === undefined) return null;
+  return (
+    <ul class="notice problems warn">
+      {warnings.reverse().map((warning) => (
+        <li key={warningText(warning)}>{sentence(warningText(warning))}</li>
+      ))}
+      {failure !== undefined && (
+        <li>
+          Most failures: <a href={linkTo("runs", summary.run, "failures")}>{causeOf(failure)}</a> at {failure.name}
+        </li>
+      )}
+    </ul>
+  );
+}

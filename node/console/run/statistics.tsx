@@ -1,0 +1,125 @@
+// Shows a run's current and total figures for each endpoint, and those of its scenarios.
+
+import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
+import type { Summary, Trend } from "../../core/summary-type.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
+import { duration, failureShare } from "../../summary/format.ts";
+import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
+import { Bar, Empty } from "../base/parts.tsx";
+import { figures, Table } from "../base/table.tsx";
+import { number } from "../base/words.ts";
+import { currentOf } from "./series.ts";
+
+/** An endpoint's part of the current rate is its part of the requests within this time. */
+const WINDOW_S = 5;
+
+interface Endpoint {
+  readonly name: string;
+  readonly protocol: string;
+  readonly requests: number;
+  readonly failed: number;
+  readonly trend: Trend | null;
+  readonly currentRate: number | null;
+  readonly currentFailed: number | null;
+}
+
+/** Returns a summary that is a few seconds older than this one, or null if there has been none. */
+export function useEarlier(summary: Summary | null): Summary | null {
+  const seen = useRef<Summary[]>([]).current;
+  if (summary === null) return null;
+  if (seen.at(-1) !== summary) seen.push(summary);
+  while (seen.length > 2 && seen[1]!.durationSeconds <= summary.durationSeconds - WINDOW_S) seen.shift();
+  return seen.length > 1 ? seen[0]! : null;
+}
+
+function endpointsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
+  // Summaries are gathered at uneven times, so their difference only divides the rate that the series has measured.
+  const part = (field: "requests" | "failed") => {
+    const total = field === "requests" ? "total" : "failed";
+    const [rate, all] = [currentOf(summary, field), summary.requests[total] - (earlier?.requests[total] ?? 0)];
+    return (name: string): number | null => {
+      const own = summary.steps[name]![field] - (earlier?.steps[name]?.[field] ?? 0);
+      return rate === null ? null : all > 0 ? (rate * Math.max(0, own)) / all : 0;
+    };
+  };
+  const [rateOf, failedOf] = [part("requests"), part("failed")];
+  return Object.entries(summary.steps).map(([name, step]) => ({
+    name,
+    protocol: protocolOf(step),
+    requests: step.requests,
+    failed: step.failed,
+    trend: step.duration,
+    currentRate: rateOf(name),
+    currentFailed: failedOf(name),
+  }));
+}
+
+export function Statistics({ summary, earlier }: { summary: Summary; earlier: Summary | null }): VNode {
+  const rows = endpointsOf(summary, earlier);
+  if (rows.length === 0) return <Empty>No request has been sent.</Empty>;
+  const isLive = !hasEnded(summary);
+  const total = {
+    name: "Aggregated",
+    protocol: "",
+    requests: summary.requests.total,
+    failed: summary.requests.failed,
+    trend: trendOf(summary, "http_req_duration"),
+    currentRate: currentOf(summary, "requests"),
+    currentFailed: currentOf(summary, "failed"),
+  };
+  const time = (title: string, field: keyof Trend) =>
+    figures<Endpoint>(title, ({ trend }) => (trend?.count ? trend[field] : null), duration);
+  const failures = ({ failed, requests }: Endpoint) =>
+    failed === 0 ? null : <span class="bad">{`${number(failed)} (${failureShare(failed, requests)})`}</span>;
+  return (
+    <>
+      <Table<Endpoint>
+        title="Endpoints"
+        rows={rows}
+        total={total}
+        keyOf={({ name }) => name}
+        columns={[
+          { title: "Name", kind: "wide", value: ({ name }) => name },
+          protocolsOf(summary).length > 1 && { title: "Type", kind: "text", value: ({ protocol }) => protocol },
+          { title: "Requests", value: ({ requests }) => requests },
+          { title: "Failures", value: ({ failed }) => failed, cell: failures },
+          time("Median", "med"),
+          time("p95", "p(95)"),
+          time("p99", "p(99)"),
+          time("Average", "avg"),
+          time("Min", "min"),
+          time("Max", "max"),
+          { title: "Average RPS", value: ({ requests }) => requests / (summary.durationSeconds || 1) },
+          isLive && { title: "Current RPS", value: ({ currentRate }) => currentRate },
+          isLive && { title: "Current failures/s", value: ({ currentFailed }) => currentFailed },
+        ]}
+      />
+      <Scenarios summary={summary} />
+    </>
+  );
+}
+
+function Scenarios({ summary }: { summary: Summary }): VNode {
+  return (
+    <Table
+      title="Scenarios"
+      rows={Object.entries(summary.scenarios).map(([name, scenario]) => ({ name, ...scenario }))}
+      keyOf={({ name }) => name}
+      columns={[
+        { title: "Name", kind: "wide", value: ({ name }) => name },
+        { title: "Executor", kind: "text", value: ({ executor }) => executor },
+        {
+          title: "Progress",
+          value: ({ progress }) => progress,
+          cell: ({ progress }) => <Bar fraction={progress} text={`${Math.floor(100 * progress)}%`} />,
+        },
+        { title: "Scheduled", value: ({ iterations }) => iterations.scheduled },
+        { title: "Started", value: ({ iterations }) => iterations.started },
+        { title: "Completed", value: ({ iterations }) => iterations.completed },
+        { title: "Dropped", value: ({ iterations }) => Object.values(iterations.dropped).reduce((a, b) => a + b, 0) },
+        { title: "Lost", value: ({ iterations }) => iterations.lost },
+      ]}
+    />
+  );
+}

@@ -1,0 +1,111 @@
+// Keeps the plan or script that is being edited, and the files that go with it.
+
+import { useState } from "preact/hooks";
+import { useStored } from "../base/browser.ts";
+
+/** A larger file is data or a library, and would make the editor slow. */
+const MAX_EDITED_BYTES = 2 ** 20;
+
+export const EXAMPLES = {
+  "plan.yaml": `name: my-test
+target: http://127.0.0.1:8080
+scenarios:
+  visitors:
+    executor: constant-vus
+    vus: 10
+    duration: 1m
+    flow:
+      - post: /hit
+        expect: { status: 200 }
+      - think: 1s
+thresholds:
+  http_req_failed: ["rate<0.01"]
+  http_req_duration: ["p(95)<500"]
+`,
+  "script.js": `import { check, sleep } from "k6";
+import http from "k6/http";
+
+export const options = { vus: 10, duration: "1m" };
+
+export default function () {
+  const response = http.post("http://127.0.0.1:8080/hit");
+  check(response, { "status is 200": (r) => r.status === 200 });
+  sleep(1);
+}
+`,
+};
+
+export interface Main {
+  readonly name: string;
+  readonly text: string;
+}
+
+export interface Draft {
+  readonly main: Main;
+  /** The other files, by their paths. */
+  readonly files: ReadonlyMap<string, Blob>;
+  setMain(main: Main): void;
+  /** Adds files. If one of them looks like a test, it replaces the text in the editor. */
+  add(files: readonly File[]): Promise<void>;
+  /** Swaps a file with the one in the editor. */
+  edit(path: string): Promise<void>;
+  remove(path: string): void;
+}
+
+/** Files do not fit into the tab's storage, but they outlast a visit to another view. */
+let kept: ReadonlyMap<string, Blob> = new Map();
+
+export const isEditable = (path: string, { size }: Blob): boolean =>
+  /\.(ya?ml|json|[cm]?[jt]s)$/i.test(path) && size <= MAX_EDITED_BYTES;
+
+export function useDraft(): Draft {
+  const [main, setMain] = useStored<Main>("draft", { name: "plan.yaml", text: EXAMPLES["plan.yaml"] });
+  const [files, show] = useState(kept);
+  const change = (added: Iterable<readonly [string, Blob]>, removed?: string): void =>
+    show((kept = new Map([...kept, ...added].filter(([path]) => path !== removed))));
+  return {
+    main,
+    files,
+    setMain,
+    remove: (path) => change([], path),
+    async edit(name) {
+      const text = await textOf(files.get(name)!);
+      change([[main.name, new Blob([main.text])]], name);
+      setMain({ name, text });
+    },
+    async add(chosen) {
+      // The files of a chosen folder keep their paths within it.
+      const all = chosen.map((file) => [file.webkitRelativePath.replace(/^[^/]*\//, "") || file.name, file] as const);
+      const added = all.filter(([path]) => !/(^|\/)\.[^/]*\//.test(path));
+      const test = await testAmong(added, main.name);
+      change(added, test?.name);
+      if (test !== null) setMain(test);
+    },
+  };
+}
+
+async function testAmong(files: readonly (readonly [string, Blob])[], current: string): Promise<Main | null> {
+  const depth = (path: string) => (path === current ? 0 : path.split("/").length);
+  const candidates = files.filter(([path, file]) => isEditable(path, file)).sort(([a], [b]) => depth(a) - depth(b));
+  for (const [name, file] of candidates) {
+    const text = await textOf(file);
+    if (
+      name === current ||
+      /\bscenarios["']?\s*:|export\s+(default\s+(async\s+)?(function\s*\w*\s*)?\(|(const|let|var)\s+options)/.test(text)
+    )
+      return { name, text };
+  }
+  return null;
+}
+
+/** Reads the encodings that the command line reads. */
+async function textOf(file: Blob): Promise<string> {
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  const encoding =
+    bytes[0] === 0xff || bytes[1] === 0 ? "utf-16le" : bytes[0] === 0xfe || bytes[0] === 0 ? "utf-16be" : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    return new TextDecoder("windows-1252").decode(bytes);
+  }
+}

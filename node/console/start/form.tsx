@@ -1,0 +1,114 @@
+// Provides what both ways to start a run share: fields that stand for flags, the upload, and the start itself.
+
+import type { VNode } from "preact";
+import { useId, useState } from "preact/hooks";
+import type { Problem } from "../../common/console-api.ts";
+import { problemsOf, send } from "../base/api.ts";
+import { linkTo, useStored } from "../base/browser.ts";
+
+/** The fields have the names of the flags of `loadswarm publish`. */
+const LABELS = {
+  url: "URL",
+  vus: "Number of users",
+  "spawn-rate": "Ramp-up",
+  rate: "Rate",
+  duration: "Run time",
+  method: "Method",
+  header: "Headers",
+  body: "Body",
+  timeout: "Timeout",
+  target: "Host",
+  env: "Variables",
+} as const;
+
+type Name = keyof typeof LABELS;
+export type Values = Partial<Record<string, string>>;
+export type Options = Record<string, string | boolean | string[] | undefined>;
+
+export interface Fields {
+  readonly values: Values;
+  set(name: string, value: string): void;
+}
+
+export function useFields(key: string, initial: Values): Fields {
+  const [values, store] = useStored(key, initial);
+  return { values, set: (name, value) => store({ ...values, [name]: value }) };
+}
+
+interface FieldProps {
+  readonly of: Fields;
+  readonly name: Name;
+  readonly help?: string;
+  readonly example?: string;
+  readonly kind?: "number" | "lines";
+  readonly isRequired?: boolean;
+}
+
+export function Field({ of, name, help, example, kind, isRequired = false }: FieldProps): VNode {
+  const id = useId();
+  const common = {
+    id,
+    value: of.values[name] ?? "",
+    placeholder: example,
+    required: isRequired,
+    spellcheck: false,
+    "aria-describedby": help === undefined ? undefined : `${id}-help`,
+    onInput: (event: Event) => of.set(name, (event.currentTarget as HTMLInputElement).value),
+  };
+  return (
+    <div class="field">
+      <label for={id}>{LABELS[name]}</label>
+      {kind === "lines" && <textarea rows={3} {...common} />}
+      {kind === "number" && <input type="number" min={0} step="any" {...common} />}
+      {kind === undefined && <input type="text" autocapitalize="off" {...common} />}
+      {help !== undefined && <small id={`${id}-help`}>{help}</small>}
+    </div>
+  );
+}
+
+export const linesOf = (text = ""): string[] => text.split("\n").filter((line) => line.trim() !== "");
+
+/** As in Locust, a run time without a unit is in seconds. */
+export const withUnit = (text = ""): string => text.replace(/\s+/g, "").replace(/^[\d.]+$/, "$&s");
+
+/** Returns the body for the routes that validate and start. Empty options are left out. */
+export function uploadOf(source: string, options: Options, files: Iterable<readonly [string, Blob]> = []): FormData {
+  const form = new FormData();
+  form.set("source", source);
+  form.set("options", JSON.stringify(Object.fromEntries(Object.entries(options).filter(([, value]) => value))));
+  for (const [path, file] of files) form.append("file", file, path);
+  return form;
+}
+
+/** The agent's messages name flags, where the user has filled in fields. */
+export function inTermsOfFields(problems: readonly Problem[]): Problem[] {
+  const reworded = (text: string) =>
+    text.replace(/--([a-z-]+)/g, (flag, name: Name) => (Object.hasOwn(LABELS, name) ? `“${LABELS[name]}”` : flag));
+  return problems.map((one) => ({ ...one, message: reworded(one.message), hint: reworded(one.hint ?? "") }));
+}
+
+/** Returns a function that starts a run and goes to it, and the state of the last attempt. */
+export function useStart() {
+  const [isBusy, setBusy] = useState(false);
+  const [problems, setProblems] = useState<readonly Problem[]>([]);
+  const start = async (upload: FormData): Promise<void> => {
+    if (isBusy) return;
+    setBusy(true);
+    setProblems([]);
+    try {
+      location.hash = linkTo("runs", (await send<{ run: string }>("POST", "start", upload)).run);
+    } catch (error) {
+      setProblems(inTermsOfFields(problemsOf(error)));
+    }
+    setBusy(false);
+  };
+  return { start, isBusy, problems, forget: () => setProblems([]) };
+}
+
+export function StartButton({ isBusy, mayStart }: { isBusy: boolean; mayStart: boolean }): VNode {
+  return (
+    <button type="submit" class="primary" disabled={!mayStart}>
+      {isBusy ? "Starting…" : "Start"}
+    </button>
+  );
+}

@@ -1,0 +1,118 @@
+// Compares two runs as `loadswarm compare` does, and draws them over each other.
+
+import type { VNode } from "preact";
+import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
+import { duration, trim } from "../../summary/format.ts";
+import { thresholdValue } from "../../summary/metrics.ts";
+import { outcomeOf } from "../../summary/outcome.ts";
+import { runPath } from "../base/api.ts";
+import { linkTo, useTitle } from "../base/browser.ts";
+import { Chart } from "../base/chart.tsx";
+import { Badge, Empty, Notice, Problems } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
+import { type Column, figures, Table } from "../base/table.tsx";
+import { clock, counted, dateText, number } from "../base/words.ts";
+import { completePoints } from "../run/series.ts";
+
+const valueColumn = (title: string, field: "before" | "after"): Column<Change> => ({
+  title,
+  value: (row) => row[field],
+  cell: (row) => thresholdValue(row.metric, row.statistic, row[field]),
+});
+
+const COLUMNS: Column<Change>[] = [
+  { title: "Metric", kind: "wide", value: ({ metric, statistic }) => `${metric} ${statistic}` },
+  valueColumn("Before", "before"),
+  valueColumn("After", "after"),
+  figures(
+    "Change",
+    ({ change }) => change,
+    (change) => `${change > 0 ? "+" : ""}${trim(100 * change)}%`,
+  ),
+  figures(
+    "Noise",
+    ({ noise }) => noise,
+    (noise) => `±${trim(100 * noise)}%`,
+  ),
+  { title: "Verdict", kind: "text", value: (row) => verdictOf(row).text, cell: (row) => <Badge {...verdictOf(row)} /> },
+];
+
+function verdictOf({ before, after, isChance, isWorse }: Change) {
+  if (before === after) return { text: "same", tone: "" } as const;
+  if (isChance !== false) return { text: isChance ? "within noise" : "noise unknown", tone: "" } as const;
+  return isWorse ? ({ text: "worse", tone: "bad" } as const) : ({ text: "better", tone: "good" } as const);
+}
+
+export function Compare({ runs }: { runs: readonly [before: string, after: string] }): VNode {
+  const first = usePoll<Summary>(runPath(runs[0]), 3000, hasEnded);
+  const second = usePoll<Summary>(runPath(runs[1]), 3000, hasEnded);
+  useTitle("Comparison");
+  const [before, after, error] = [first.value, second.value, first.error ?? second.error];
+  if (before === null || after === null)
+    return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
+  return (
+    <>
+      <div class="heading">
+        <h1>Comparison</h1>
+        <a href={linkTo("compare", runs[1], runs[0])}>Swap before and after</a>
+      </div>
+      <div class="charts">
+        <Side name="Before" summary={before} />
+        <Side name="After" summary={after} />
+      </div>
+      {before.plan !== after.plan && <Notice tone="warn">These are runs of different plans.</Notice>}
+      {!(hasEnded(before) && hasEnded(after)) && <Notice tone="warn">One of the runs has not ended.</Notice>}
+      {Math.min(before.series.length, after.series.length) < MIN_INTERVALS && (
+        <Notice>To tell a change from noise, both runs must last at least {MIN_INTERVALS} seconds.</Notice>
+      )}
+      <Table
+        title="Changes"
+        rows={compare(before, after)}
+        keyOf={(row) => row.metric + row.statistic}
+        columns={COLUMNS}
+      />
+      <Overlays before={completePoints(before)} after={completePoints(after)} />
+    </>
+  );
+}
+
+function Side({ name, summary }: { name: string; summary: Summary }): VNode {
+  const { run, startedAt, durationSeconds, requests, agents } = summary;
+  const facts = [startedAt && dateText(startedAt), clock(durationSeconds), counted(requests.total, "request")];
+  return (
+    <section class="card side">
+      <h2>
+        {name}: <a href={linkTo("runs", run)}>{run}</a> <Badge {...outcomeOf(summary)} />
+      </h2>
+      <p class="faint">{[...facts, counted(agents.planned, "agent")].filter(Boolean).join(" · ")}</p>
+    </section>
+  );
+}
+
+function Overlays({ before, after }: Record<"before" | "after", readonly SeriesPoint[]>): VNode | null {
+  const atS = [...new Set([...before, ...after].map(({ t }) => t))].sort((a, b) => a - b);
+  if (atS.length === 0) return null;
+  // Runs of different lengths have intervals of different widths, so a point lasts until the next one.
+  const along = (points: readonly SeriesPoint[], value: (point: SeriesPoint) => number | null) =>
+    atS.map((at) => {
+      const point = at > (points.at(-1)?.t ?? -1) ? undefined : points.findLast(({ t }) => t <= at);
+      return point === undefined ? null : value(point);
+    });
+  const chart = (title: string, format: (value: number) => string, value: (point: SeriesPoint) => number | null) => {
+    const lines = [
+      { name: "before", colour: "faint", isDashed: true, values: along(before, value) },
+      { name: "after", colour: "blue", values: along(after, value) },
+    ] as const;
+    return <Chart title={title} atS={atS} lines={lines} format={format} />;
+  };
+  return (
+    <div class="charts">
+      {chart("Response time, p95", duration, ({ p95 }) => p95 || null)}
+      {chart("Response time, median", duration, ({ p50 }) => p50 || null)}
+      {chart("Requests per second", number, ({ requests }) => requests ?? null)}
+      {chart("Failures per second", number, ({ failed }) => failed)}
+    </div>
+  );
+}

@@ -1,0 +1,113 @@
+// Lists the swarm's runs with their verdicts, and lets the user choose two to compare.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { duration, failureShare } from "../../summary/format.ts";
+import type { Outcome } from "../../summary/outcome.ts";
+import { linkTo, useTitle } from "../base/browser.ts";
+import { Badge, Empty, Problems } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
+import { type Column, figures, Table } from "../base/table.tsx";
+import { clock, dateText } from "../base/words.ts";
+
+/** An entry of GET /api/v1/runs. The optional fields are those of a run that has ended. */
+export interface RunEntry {
+  readonly run: string;
+  readonly plan: string;
+  readonly state: string;
+  readonly startsAt: string | null;
+  readonly factor: number;
+  readonly outcome?: Outcome;
+  readonly durationSeconds?: number;
+  readonly requests?: number;
+  readonly failed?: number;
+  readonly p95?: number;
+}
+
+export const isActive = ({ state }: RunEntry): boolean => state === "scheduled" || state === "running";
+
+const outcomeText = (entry: RunEntry): string =>
+  isActive(entry) && entry.factor === 0 ? "paused" : (entry.outcome?.text ?? entry.state);
+
+const COLUMNS: Column<RunEntry>[] = [
+  {
+    title: "Run",
+    kind: "wide",
+    value: ({ run }) => run,
+    cell: ({ run }) => <a href={linkTo("runs", run)}>{run}</a>,
+  },
+  {
+    title: "Verdict",
+    kind: "text",
+    value: outcomeText,
+    cell: (entry) => <Badge text={outcomeText(entry)} tone={isActive(entry) ? "live" : (entry.outcome?.tone ?? "")} />,
+  },
+  {
+    title: "Started",
+    value: ({ startsAt }) => startsAt,
+    cell: ({ startsAt }) => startsAt && dateText(startsAt),
+  },
+  figures("Duration", ({ durationSeconds }) => durationSeconds ?? null, clock),
+  { title: "Requests", value: ({ requests }) => requests ?? null },
+  figures(
+    "Failures",
+    ({ requests, failed = 0 }) => (requests ? failed / requests : null),
+    (share) => failureShare(share, 1),
+  ),
+  figures("p95", ({ p95 }) => p95 || null, duration),
+];
+
+export function Runs(): VNode {
+  const { value, error } = usePoll<{ runs: RunEntry[] }>("runs", 2000);
+  const [chosen, setChosen] = useState<readonly string[]>([]);
+  useTitle("Runs");
+  if (value === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
+  const { runs } = value;
+  const toggle = (run: string) =>
+    setChosen(chosen.includes(run) ? chosen.filter((one) => one !== run) : [...chosen.slice(-1), run]);
+  const choice: Column<RunEntry> = {
+    title: "Compare",
+    kind: "text",
+    value: ({ run }) => Number(!chosen.includes(run)),
+    cell: ({ run }) => (
+      <input
+        type="checkbox"
+        aria-label={`Compare ${run}`}
+        checked={chosen.includes(run)}
+        onChange={() => toggle(run)}
+      />
+    ),
+  };
+  // The list has the newest run first, and the older one is the baseline.
+  const pair = runs.flatMap(({ run }) => (chosen.includes(run) ? [run] : [])).reverse();
+  return (
+    <>
+      <div class="heading">
+        <h1>Runs</h1>
+        {runs.length > 1 && (
+          <div class="controls">
+            {pair.length < 2 && <span class="faint">Tick two runs to compare them.</span>}
+            <button
+              type="button"
+              disabled={pair.length < 2}
+              onClick={() => (location.hash = linkTo("compare", ...pair))}
+            >
+              Compare
+            </button>
+          </div>
+        )}
+      </div>
+      {runs.length === 0 && (
+        <Empty>
+          There are no runs yet. <a href={linkTo("new")}>Start one</a>.
+        </Empty>
+      )}
+      <Table
+        title="Newest first"
+        rows={runs}
+        keyOf={({ run }) => run}
+        columns={[runs.length > 1 && choice, ...COLUMNS]}
+      />
+    </>
+  );
+}

@@ -1,0 +1,179 @@
+// Shows the members of the swarm: totals, a map with one square for each, the zones, and a table.
+
+import type { VNode } from "preact";
+import { useMemo } from "preact/hooks";
+import type { GeneratorVerdict } from "../../core/summary-type.ts";
+import { trim } from "../../summary/format.ts";
+import { useTitle } from "../base/browser.ts";
+import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
+import { type Column, figures, Table } from "../base/table.tsx";
+import { counted, number } from "../base/words.ts";
+
+/** An entry of GET /api/v1/members. */
+interface Member {
+  readonly id: string;
+  readonly name: string;
+  readonly zone: string;
+  readonly state: string;
+  readonly weight: number;
+  readonly share: number;
+  readonly outdated: boolean;
+  readonly load?: number;
+  readonly generator?: GeneratorVerdict;
+}
+
+interface Members {
+  readonly self: string;
+  readonly quorum: boolean;
+  readonly members: readonly Member[];
+}
+
+/** A smaller swarm has no map, because its table says more. */
+const MIN_MAPPED = 13;
+const MAX_LARGE_SQUARES = 400;
+
+/** The gravest condition comes first. */
+const CONDITIONS = {
+  unreachable: "bad",
+  "at its limit": "warn",
+  strained: "warn",
+  leaving: "",
+  outdated: "",
+  alive: "good",
+} as const satisfies Record<string, Tone>;
+const RANKS = Object.keys(CONDITIONS);
+
+function conditionOf({ state, generator, outdated }: Member): keyof typeof CONDITIONS {
+  if (state !== "alive") return state === "unreachable" ? state : "leaving";
+  if (generator === "bottleneck") return "at its limit";
+  return generator === "strained" ? generator : outdated ? "outdated" : "alive";
+}
+
+const shareText = (share: number): string => `${trim(100 * share)}%`;
+const sum = (members: readonly Member[], of: (member: Member) => number) => members.reduce((a, b) => a + of(b), 0);
+const unreachableIn = (members: readonly Member[]) => sum(members, ({ state }) => Number(state === "unreachable"));
+
+function meanLoad(members: readonly Member[]): number | null {
+  const known = members.filter(({ load }) => load !== undefined);
+  return known.length === 0 ? null : sum(known, ({ load }) => load!) / known.length;
+}
+
+function loadColumn<T>(value: (row: T) => number | null): Column<T> {
+  const bar = (load: number) => (
+    <Bar fraction={load} text={`${Math.round(100 * load)}%`} tone={load > 0.8 ? "warn" : ""} />
+  );
+  return { title: "Load", value, cell: (row) => (value(row) === null ? null : bar(value(row)!)) };
+}
+
+export function Swarm(): VNode {
+  const { value, error } = usePoll<Members>("members", 2000);
+  useTitle("Swarm");
+  // Thousands of squares are compared again only when the members have changed.
+  const view = useMemo(() => value && <Overview {...value} />, [value]);
+  return view ?? (error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />);
+}
+
+function Overview({ self, quorum, members: unsorted }: Members): VNode {
+  const { compare } = new Intl.Collator("en", { numeric: true });
+  const rank = (member: Member) => RANKS.indexOf(conditionOf(member));
+  const members = unsorted.toSorted((a, b) => rank(a) - rank(b) || compare(a.name, b.name));
+  const zones = [...Map.groupBy(members, ({ zone }) => zone || "no zone")].sort(([a], [b]) => compare(a, b));
+  const [unreachable, load] = [unreachableIn(members), meanLoad(members)];
+  const badge = (member: Member) => <Badge text={conditionOf(member)} tone={CONDITIONS[conditionOf(member)]} />;
+  return (
+    <>
+      <div class="heading">
+        <h1>Swarm</h1>
+      </div>
+      <dl class="tiles">
+        <Tile
+          name="Agents"
+          value={number(members.length)}
+          note={unreachable === 0 ? "all reachable" : `${number(unreachable)} unreachable`}
+          tone={unreachable === 0 ? "" : "bad"}
+        />
+        <Tile
+          name="Quorum"
+          value={quorum ? "yes" : "no"}
+          note={quorum ? "a majority responds" : "no majority responds"}
+          tone={quorum ? "good" : "bad"}
+        />
+        <Tile name="Load threads" value={number(sum(members, ({ weight }) => weight))} note="in the whole swarm" />
+        <Tile name="Load" value={load === null ? "–" : `${Math.round(100 * load)}%`} note="mean of the agents" />
+      </dl>
+      {members.length >= MIN_MAPPED && <Squares zones={zones} isDense={members.length > MAX_LARGE_SQUARES} />}
+      {zones.length > 1 && <Zones zones={zones} />}
+      <Table<Member>
+        title="Agents"
+        rows={members}
+        keyOf={({ id }) => id}
+        columns={[
+          { title: "Name", kind: "wide", value: ({ id, name }) => (name || id) + (id === self ? " (this agent)" : "") },
+          { title: "Zone", kind: "text", value: ({ zone }) => zone || null },
+          { title: "State", kind: "text", value: conditionOf, cell: badge },
+          { title: "Threads", value: ({ weight }) => weight },
+          figures("Share", ({ share }) => share, shareText),
+          loadColumn(({ load }) => load ?? null),
+        ]}
+      />
+    </>
+  );
+}
+
+type Zone = [name: string, members: Member[]];
+
+function Zones({ zones }: { zones: readonly Zone[] }): VNode {
+  return (
+    <Table<Zone>
+      title="Zones"
+      rows={zones}
+      keyOf={([name]) => name}
+      columns={[
+        { title: "Name", kind: "wide", value: ([name]) => name },
+        { title: "Agents", value: ([, members]) => members.length },
+        { title: "Unreachable", value: ([, members]) => unreachableIn(members) },
+        figures("Share", ([, members]) => sum(members, ({ share }) => share), shareText),
+        loadColumn(([, members]) => meanLoad(members)),
+      ]}
+    />
+  );
+}
+
+function Squares({ zones, isDense }: { zones: readonly Zone[]; isDense: boolean }): VNode {
+  return (
+    <section class="card map">
+      <h2>One square for each agent</h2>
+      <div class="zones">
+        {zones.map(([zone, members]) => (
+          <div key={zone}>
+            <p class="faint">
+              {zone}: {counted(members.length, "agent")}
+            </p>
+            <div class={isDense ? "squares dense" : "squares"} aria-hidden="true">
+              {members.map((member) => (
+                <i
+                  key={member.id}
+                  class={CONDITIONS[conditionOf(member)]}
+                  title={`${member.name}: ${conditionOf(member)}`}
+                />
+              ))}
+            </div>
+          </div>
+        ))}
+      </div>
+      <ul class="key squares">
+        {[
+          ["good", "alive"],
+          ["warn", "strained or at its limit"],
+          ["bad", "unreachable"],
+          ["", "leaving or outdated"],
+        ].map(([tone, text]) => (
+          <li key={text}>
+            <i class={tone} /> {text}
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,260 @@
+// Drives the console in Chromium against three agent processes that require tokens. The first page reaches them
+// through a proxy that gives each request to the next agent, as a Service of Kubernetes may.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parse } from "csv-parse/sync";
+import type { Page } from "playwright-core";
+import { AgentProcesses, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { startBrowser, violationsOn, WITHOUT_CHROMIUM } from "../../support/browser.ts";
+import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+
+const [FULL, VIEWER] = ["f".repeat(32), "v".repeat(32)];
+const MARKUP = "<img src=x onerror=alert(1)>";
+const FORMULA = `=1+1 ${MARKUP}`;
+const TIMEOUT_MS = 60_000;
+
+describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
+  const processes = new AgentProcesses();
+  const folder = temporaryFolder();
+  const received: { url: string; atMs: number }[] = [];
+  const complaints: string[] = [];
+  let agents, browser, page: Page, other: Page, targetUrl: string, serviceUrl: string, first: string, second: string;
+  let [turn, isServiceDown] = [0, false];
+
+  const target = createServer((request, response) => {
+    received.push({ url: request.url!, atMs: performance.now() });
+    response.writeHead(request.url!.startsWith("/broken") ? 422 : 200).end(MARKUP);
+  });
+  const service = createServer((from, to) => {
+    if (isServiceDown) return void to.writeHead(502).end("<h1>Bad Gateway</h1>");
+    const alive = agents.filter(({ alive }) => alive);
+    const onward = request(alive[turn++ % alive.length].apiUrl + from.url, {
+      method: from.method,
+      headers: from.headers,
+    });
+    onward.on("response", (response) => response.pipe(to.writeHead(response.statusCode!, response.rawHeaders)));
+    from.pipe(onward).on("error", () => to.destroy());
+  });
+  const listen = async (server) => {
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    return `http://127.0.0.1:${server.address().port}`;
+  };
+
+  async function open(url: string, password: string, options = {}): Promise<Page> {
+    const context = await browser.newContext({ httpCredentials: { username: "", password }, ...options });
+    context.setDefaultTimeout(TIMEOUT_MS);
+    const opened: Page = await context.newPage();
+    opened.on("pageerror", (error) => complaints.push(error.message));
+    opened.on("dialog", (dialog) => complaints.push(`a dialog: ${dialog.message()}`));
+    opened.on("console", (line) => /Content Security|Trusted/.test(line.text()) && complaints.push(line.text()));
+    opened.on("request", (sent) => sent.url().startsWith(new URL(url).origin) || complaints.push(sent.url()));
+    await opened.goto(url);
+    return opened;
+  }
+
+  async function until(what: string, holds: () => unknown): Promise<void> {
+    for (const sinceMs = performance.now(); !(await holds()); await sleep(100))
+      assert.ok(performance.now() - sinceMs < TIMEOUT_MS, `never: ${what}`);
+  }
+
+  const lastSecond = () => received.filter(({ atMs }) => atMs > performance.now() - 1000).length;
+  const press = (on: Page, name: string) => on.getByRole("button", { name, exact: true }).click();
+  const follow = (on: Page, name: string) => on.getByRole("link", { name: new RegExp(`^${name}`) }).click();
+  const runOn = async (on: Page) => {
+    await on.waitForURL(/#\/runs\/./);
+    return on.url().split("/runs/")[1]!.split("/")[0]!;
+  };
+  const assertAccessible = async (on: Page) => assert.deepEqual(await violationsOn(on), [], on.url());
+  const download = async (on: Page, name: string) => {
+    const [file] = await Promise.all([on.waitForEvent("download"), follow(on, name)]);
+    return readFileSync(await file.path(), "utf8");
+  };
+  const summaryOf = async (run: string) =>
+    (await fetch(`${agents[0].apiUrl}/api/v1/runs/${run}`, { headers: { authorization: `Bearer ${FULL}` } })).json();
+
+  before(async () => {
+    const tokens = join(folder, "tokens");
+    writeFileSync(tokens, `full ${FULL}\nviewer ${VIEWER} read-only\n`);
+    const start = (name: string, peers: string[]) => {
+      const env = { ...withoutSettings(process.env), XDG_STATE_HOME: temporaryFolder() };
+      return processes.start({ env, name, join: peers, flags: ["--workers", "1", "--api-token-file", tokens] });
+    };
+    const starting = startBrowser();
+    const seed = await start("one", []);
+    agents = [seed, ...(await Promise.all([MARKUP, "three"].map((name) => start(name, [seed.listen]))))];
+    [targetUrl, serviceUrl, browser] = await Promise.all([listen(target), listen(service), starting]);
+    page = await open(serviceUrl, FULL);
+    await page.getByText("3 agents", { exact: true }).waitFor();
+  });
+
+  after(async () => {
+    await browser?.close();
+    await processes.killAll();
+    for (const server of [target, service]) server.close().closeAllConnections();
+  });
+
+  it("starts a run from the form with the keyboard, after it has explained a mistake", async () => {
+    await page.getByLabel("URL", { exact: true }).fill(`${targetUrl}/form`);
+    await page.getByLabel("Run time").fill("soon");
+    await page.keyboard.press("Enter");
+    await page.getByRole("alert").getByText("Run time").waitFor();
+    await assertAccessible(page);
+    await page.getByLabel("Run time").fill("300");
+    await page.keyboard.press("Enter");
+    first = await runOn(page);
+    await until("10 requests a second", () => lastSecond() === 10);
+    await page.locator(".chart canvas").first().waitFor();
+  });
+
+  it("sets the rate", async () => {
+    await page.getByRole("spinbutton", { name: "Iterations per second" }).fill("40");
+    await press(page, "Set");
+    await assertAccessible(page);
+    await until("40 requests a second", () => lastSecond() === 40);
+    await page.getByText("scaled to 4 × the plan").waitFor();
+  });
+
+  it("shows a killed agent, and reconnects by itself", async () => {
+    agents[2].kill();
+    isServiceDown = true;
+    await page.getByText("The connection is lost").waitFor();
+    isServiceDown = false;
+    await page.getByText("The connection is lost").waitFor({ state: "detached" });
+    await page.getByText("1 agent lost").waitFor();
+    await page.getByText("2 agents", { exact: true }).waitFor();
+  });
+
+  it("pauses the run, and resumes it at the rate that was set", async () => {
+    await press(page, "Pause");
+    await until("no requests", () => lastSecond() === 0);
+    await press(page, "Resume");
+    await until("40 requests a second", () => lastSecond() === 40);
+  });
+
+  it("stops the run from another agent's page, which opens on it", async () => {
+    other = await open(agents[1].apiUrl, FULL, { colorScheme: "dark", viewport: { width: 380, height: 800 } });
+    assert.equal(await runOn(other), first);
+    await press(other, "Stop");
+    await page.getByRole("heading", { name: "stopped" }).waitFor();
+    await until("no requests", () => lastSecond() === 0);
+  });
+
+  it("shows and downloads the numbers of the summary", async () => {
+    const summary = await summaryOf(first);
+    // The killed agent may have sent requests after its last report.
+    assert.ok(summary.requests.total > 0 && summary.requests.total <= received.length);
+    assert.ok(received.length - summary.requests.total <= summary.iterations.lost + summary.requests.unanswered);
+    await follow(other, "Statistics");
+    await other
+      .locator("tfoot")
+      .getByRole("cell", { name: summary.requests.total.toLocaleString("en"), exact: true })
+      .waitFor();
+    await assertAccessible(other);
+    assert.equal(await other.evaluate("document.documentElement.scrollWidth"), 380, "the page fits a phone");
+    await follow(other, "Download");
+    const total = parse(await download(other, "Requests as CSV"), { columns: true, bom: true }).at(-1);
+    assert.deepEqual(
+      ["Requests", "Failures", "p(95) ms"].map((column) => Number(total[column])),
+      [summary.requests.total, summary.requests.failed, summary.metrics.http_req_duration["p(95)"]],
+    );
+    assert.deepEqual(JSON.parse(await download(other, "JSON")), summary);
+    assert.match(await download(other, "JUnit"), /^<\?xml/);
+    assert.doesNotMatch(await download(other, "HTML"), /<script/);
+  });
+
+  it("validates an uploaded plan as it is typed, and starts it with its file", async () => {
+    const plan = `name: uploaded
+target: ${targetUrl}
+data: { ids: { csv: ids.csv } }
+scenarios:
+  s:
+    executor: shared-iterations
+    vus: 2
+    iterations: 4
+    flow:
+      - { gt: "/broken/{{ id }}", name: "${FORMULA}", expect: { status: 200 } }
+      - get: /fine
+thresholds: { http_req_failed: ["rate<0.01"] }`;
+    await follow(page, "New run");
+    await follow(page, "Plan or script");
+    const files = Object.entries({ "ids.csv": "id\n7\n", "mine.yaml": plan });
+    const chosen = files.map(([name, text]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) }));
+    await page.getByLabel("Upload files").setInputFiles(chosen);
+    await page.getByRole("button", { name: "Line 10" }).first().click();
+    await assertAccessible(page);
+    const editor = page.getByRole("textbox", { name: "Plan or script" });
+    const cursor = await editor.evaluate(({ selectionStart }) => selectionStart);
+    assert.equal(plan.slice(0, cursor).split("\n").length, 10);
+    await editor.fill(plan.replace("gt:", "get:"));
+    await page.getByText("4 iterations shared by 2 virtual users").waitFor();
+    await press(page, "Start");
+    second = await runOn(page);
+    await page.getByRole("heading", { name: "uploaded failed" }).waitFor();
+    assert.equal(received.filter(({ url }) => url === "/broken/7").length, 4);
+  });
+
+  it("keeps markup in names and bodies as text, and formulas as text in the CSV", async () => {
+    for (const [tab, text] of [
+      ["Statistics", FORMULA],
+      ["Failures", `body: ${MARKUP}`],
+      ["Checks", "rate<0.01"],
+      ["Metrics", "Status 422"],
+      ["Swarm", MARKUP],
+    ] as const) {
+      await follow(page, tab);
+      await page.getByRole("table").getByText(text).first().waitFor();
+      assert.equal(await page.locator("img").count(), 0);
+      await assertAccessible(page);
+    }
+    await other.goto(`${agents[1].apiUrl}/#/runs/${second}/download`);
+    await other.getByRole("heading", { name: "uploaded failed" }).waitFor();
+    const cells = parse(await download(other, "Requests as CSV"), { bom: true }).flat();
+    assert.deepEqual(
+      cells.filter((cell) => cell.includes(FORMULA)),
+      [`'${FORMULA}`],
+    );
+  });
+
+  it("lists the runs with their verdicts, sorts them and compares two, also for a read-only token", async () => {
+    const viewer = await open(serviceUrl, VIEWER, { colorScheme: "dark" });
+    await viewer.getByRole("row", { name: second }).getByText("failed").waitFor();
+    await viewer.getByRole("row", { name: first }).getByText("stopped").waitFor();
+    await viewer.getByRole("row", { name: second }).getByText("%").waitFor();
+    await press(viewer, "Requests");
+    assert.deepEqual(await viewer.locator("tbody a").allTextContents(), [first, second]);
+    for (const run of [first, second]) await viewer.getByLabel(`Compare ${run}`).check();
+    await assertAccessible(viewer);
+    await viewer.getByRole("button", { name: "Compare", exact: true }).first().click();
+    await viewer.getByRole("row", { name: "http_req_failed" }).getByText("worse").waitFor();
+    await assertAccessible(viewer);
+    await follow(viewer, "New run");
+    await viewer.getByText("Your token is read-only").waitFor();
+    assert.ok(await viewer.getByRole("button", { name: "Start" }).isDisabled());
+  });
+
+  it("has a strict content security policy, which it never broke, and is closed without a token", async () => {
+    assert.deepEqual(complaints, []);
+    const policy = (await page.reload())!.headers()["content-security-policy"]!;
+    assert.match(policy, /^default-src 'none'; script-src 'self';/);
+    assert.doesNotMatch(policy, /unsafe/);
+    assert.equal((await fetch(`${serviceUrl}/console/main.js`)).status, 401);
+  });
+
+  it("says how to publish where an operator must sign", async () => {
+    const made = await loadswarm("keygen", "--operator");
+    const key = /--operators: (\S+)/.exec(made.stdout)![1]!;
+    const flags = ["--workers", "1", "--operators", key];
+    const env = { ...withoutSettings(process.env), XDG_STATE_HOME: temporaryFolder() };
+    const { apiUrl } = await processes.start({ env, name: "signed", join: [], flags });
+    const signed = await open(apiUrl, "");
+    await signed.getByText(`loadswarm publish PLAN --to ${apiUrl} --operator-key FILE`).waitFor();
+    assert.ok(await signed.getByRole("button", { name: "Start" }).isDisabled());
+    assert.equal((await fetch(`${apiUrl}/api/v1/start`, { method: "POST", body: new FormData() })).status, 403);
+  });
+});
