@@ -12,7 +12,7 @@ import type { Operation } from "./operation.ts";
 export interface Caller {
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
-  /** The request has succeeded or failed, and is recorded. It has no exchange if its origin is not a target. */
+  /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
   onDone(endMs: number, exchange?: Exchange): void;
   /** The session has ended the iteration and aborted its other calls. A refusal comes with the guard's reason. */
   onCutShort(endMs: number, isRefused: boolean, reason?: string): void;
@@ -59,6 +59,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   get vu(): number {
     return this.#owner.vu;
+  }
+
+  get timing(): SessionContext["timing"] {
+    return this.#context.timing;
   }
 
   get series(): DriverSeries {
@@ -114,6 +118,13 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     if (!this.#isSent) return;
     this.#takeBack();
     this.#context.gate.wait(this);
+  }
+
+  /** Ends the call without recording a request. */
+  onSkipped(): void {
+    if (!this.#isSent) return;
+    this.#takeBack();
+    this.#clear().onDone(monotonicMs());
   }
 
   onSettled(exchange: Exchange): void {
