@@ -16,7 +16,7 @@ export interface TargetOptions {
   readonly host: string;
   /** The HTTP port; 0 picks a free one. */
   readonly port: number;
-  /** Responses are delayed by this long, plus or minus a uniform jitter. /stats, /reset and /healthz are exempt. */
+  /** Responses are delayed by this long, plus or minus a uniform jitter. The routes that inspect the target are exempt. */
   readonly latencyMs: number;
   readonly jitterMs: number;
   /** The fraction of responses, from 0 to 1, that get status 500. Their requests still count as hits. */

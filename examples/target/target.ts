@@ -8,10 +8,13 @@ import { HitCounter } from "./hits.ts";
 import { moviesResponse, type JsonResponse } from "./movies.ts";
 import { parseDelayMs, type TargetOptions } from "./options.ts";
 import { predict } from "./predict.ts";
+import { processMetrics } from "./process-metrics.ts";
 import { RedisAuthError, RedisCounter } from "./redis.ts";
+import { Shop } from "./shop.ts";
 import { Sinks } from "./sinks.ts";
 
 const MAX_BODY_BYTES = 64 * 1024;
+const NO_BODY = Buffer.alloc(0);
 /** This exceeds the idle timeout of load generators, so the target never closes a connection that is being reused. */
 const KEEP_ALIVE_MS = 65_000;
 /** These paths are for inspecting the target, so they get no injected delay or error. */
@@ -62,6 +65,8 @@ class Target {
   #predictions: GrpcPredictions | null = null;
   readonly #options: TargetOptions;
   readonly #hits = new HitCounter();
+  readonly #shop = new Shop();
+  #predictCount = 0;
   readonly #redis: RedisCounter | null;
 
   constructor(options: TargetOptions) {
@@ -70,6 +75,8 @@ class Target {
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.method === "GET" && request.url === "/metrics")
+      return void response.writeHead(200, { "content-type": "text/plain; version=0.0.4" }).end(processMetrics());
     try {
       send(response, await this.#respond(request));
     } catch (error) {
@@ -111,7 +118,7 @@ class Target {
     const delayMs = delay === null ? this.#delayMs() : parseDelayMs(delay);
     if (delayMs === null) return { status: 400, body: { error: "delay must be a duration up to 60s, like 20ms" } };
     // The response is built before the delay, so that a hit is counted when the request arrives.
-    const result = await this.#route(request.method ?? "GET", url, body);
+    const result = await this.#route(request, url, body);
     if (CONTROL.has(url.pathname)) return result;
     if (delayMs > 0) await new Promise((resolve) => void setTimeout(resolve, delayMs).unref());
     return this.#fails() ? { status: 500, body: { error: "injected by --error-rate" } } : result;
@@ -126,7 +133,8 @@ class Target {
     return Math.random() < this.#options.errorRate;
   }
 
-  async #route(method: string, url: URL, body: string): Promise<JsonResponse> {
+  async #route(request: IncomingMessage, url: URL, body: Buffer): Promise<JsonResponse> {
+    const { method = "GET" } = request;
     switch (`${method} ${url.pathname}`) {
       case "GET /hit":
       case "POST /hit": {
@@ -139,22 +147,32 @@ class Target {
         if (this.#redis !== null) stats.total_hits = await this.#redis.total();
         return {
           status: 200,
-          body: { ...stats, sinks: this.sinks.stats(), grpc: { calls: this.#predictions?.calls ?? 0 } },
+          body: {
+            ...stats,
+            sinks: this.sinks.stats(),
+            grpc: { calls: this.#predictions?.calls ?? 0 },
+            predictions: this.#predictCount,
+            shop: this.#shop.stats(),
+          },
         };
       }
       case "POST /reset":
         this.#hits.reset();
+        this.#shop.reset();
+        this.#predictCount = 0;
         this.sinks.reset();
         this.#predictions?.reset();
         await this.#redis?.reset();
         return { status: 200, body: { total_hits: 0 } };
       case "POST /predict":
-        return predictResponse(body);
+        this.#predictCount++;
+        return predictResponse(body.toString());
       case "GET /healthz":
         return { status: 200, body: { status: "pass" } };
     }
     const movies = method === "GET" ? moviesResponse(url.pathname, url.searchParams) : null;
-    return movies ?? { status: 404, body: { error: `nothing at ${method} ${url.pathname}` } };
+    const shop = url.pathname.startsWith("/shop/") ? await this.#shop.respond(request, url, body) : null;
+    return movies ?? shop ?? { status: 404, body: { error: `nothing at ${method} ${url.pathname}` } };
   }
 }
 
@@ -170,10 +188,10 @@ function predictResponse(body: string): JsonResponse {
   return { status: 200, body: predict(text) };
 }
 
-/** Reads the whole request body as text. Returns null if it exceeds MAX_BODY_BYTES. */
-async function readBody(request: IncomingMessage): Promise<string | null> {
+/** Reads the whole request body. Returns null if it exceeds MAX_BODY_BYTES. */
+async function readBody(request: IncomingMessage): Promise<Buffer | null> {
   const { headers } = request;
-  if (headers["content-length"] === undefined && headers["transfer-encoding"] === undefined) return "";
+  if (headers["content-length"] === undefined && headers["transfer-encoding"] === undefined) return NO_BODY;
   if (Number(headers["content-length"]) > MAX_BODY_BYTES) return null;
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
@@ -182,7 +200,7 @@ async function readBody(request: IncomingMessage): Promise<string | null> {
     if (sizeBytes > MAX_BODY_BYTES) return null;
     chunks.push(chunk as Buffer);
   }
-  return Buffer.concat(chunks).toString("utf8");
+  return Buffer.concat(chunks);
 }
 
 function send(response: ServerResponse, result: JsonResponse): void {
