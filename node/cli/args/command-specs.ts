@@ -5,6 +5,7 @@ import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { AGENT } from "./agent-options.ts";
 import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
+import { ITERATION_OPTIONS } from "./capacity-options.ts";
 import {
   AGENTS,
   ALLOW_TARGET,
@@ -219,7 +220,7 @@ export const COMMAND_SPECS = {
   },
   convert: {
     summary: "convert an Artillery file, a HAR file or a curl command to a plan and print it",
-    positionals: [{ name: "FILE", required: true }],
+    positionals: [{ name: "FILE", required: true, restAfter: "curl" }],
     examples: [
       ["loadswarm convert test.yml --environment staging > plan.yaml", "Convert an Artillery file."],
       ["loadswarm convert visit.har > plan.yaml", "Convert what a browser has recorded."],
@@ -316,6 +317,7 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "size of a node's connection tracking table",
       },
+      ...ITERATION_OPTIONS,
       ...INPUTS,
       JSON_FLAG,
     ],

@@ -1,9 +1,9 @@
 // Computes a plan's peak demand on the whole swarm: requests, iterations, open connections and closed connections.
 
-import { requestsOf } from "../../plan/requests.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
+import { type Given, averageOf, durationMsOf } from "./iteration.ts";
 
 /** Each figure is a separate maximum, because a resource may run out at another time than the peak request rate. */
 export interface Demand {
@@ -14,7 +14,7 @@ export interface Demand {
   readonly requestsPerSecond: number;
   /** This many connections are in use at the assumed latency. */
   readonly connections: number;
-  /** This many connections are closed per second with `close: close`, which leaves their ports in TIME_WAIT. */
+  /** This many connections are closed per second, which leaves their ports in TIME_WAIT. */
   readonly closedPerSecond: number;
   /** The request rate peaks this many milliseconds after the start of the run. */
   readonly atMs: number;
@@ -32,12 +32,9 @@ const NONE: Demand = {
 const JUST_BEFORE_MS = 1e-3;
 
 /** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
-export function peakDemand(plan: Plan, latencyMs: number): Demand {
+export function peakDemand(plan: Plan, latencyMs: number, given: Given = {}): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
-  const iterations = Array.from(
-    Map.groupBy(requestsOf(plan), ({ scenario }) => scenario),
-    ([scenario, { length }]) => iterationOf(scenario, length, latencyMs),
-  );
+  const iterations = plan.scenarios.map((scenario) => iterationOf(scenario, latencyMs, given));
   const demands = moments.map((atMs) =>
     iterations.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
   );
@@ -85,22 +82,22 @@ interface Iteration {
   readonly iterationMs: number;
 }
 
-function iterationOf(scenario: Scenario, requests: number, latencyMs: number): Iteration {
-  const thinkMs = scenario.flow.reduce(
-    (total, step) => total + (step.kind === "think" ? (step.minMs + step.maxMs) / 2 : 0),
-    0,
-  );
-  return { scenario, requests, iterationMs: Math.max(requests * latencyMs + thinkMs, 1) };
+function iterationOf(scenario: Scenario, latencyMs: number, given: Given): Iteration {
+  const average = averageOf(scenario, latencyMs, given);
+  return { scenario, requests: average.requests, iterationMs: Math.max(durationMsOf(average, latencyMs), 1) };
 }
 
 function demandAt({ scenario, requests, iterationMs }: Iteration, atMs: number, latencyMs: number): Demand {
-  const elapsedMs = atMs - scenario.startTimeMs;
-  const iterationsPerSecond = iterationRate(scenario.executor, elapsedMs, iterationMs);
+  const { executor, startTimeMs, pacingMs = 0, http } = scenario;
+  const iterationsPerSecond = iterationRate(executor, atMs - startTimeMs, Math.max(iterationMs, pacingMs));
   const requestsPerSecond = iterationsPerSecond * requests;
   // By Little's law, concurrency equals the arrival rate times the duration.
   const iterationsInFlight = (iterationsPerSecond * iterationMs) / 1000;
-  const connections = (requestsPerSecond * latencyMs) / 1000;
-  const closedPerSecond = scenario.http?.close === "close" ? requestsPerSecond : 0;
+  // A connection that belongs to a VU or an iteration stays open during the pauses.
+  const owned = (http?.pool ?? "shared") === "shared" ? 0 : iterationsInFlight;
+  const connections = Math.max(owned, (requestsPerSecond * latencyMs) / 1000);
+  const closedAtEnd = http?.pool === "per-iteration" && http.close !== "rst" ? iterationsPerSecond : 0;
+  const closedPerSecond = http?.close === "close" ? requestsPerSecond : closedAtEnd;
   return { iterationsPerSecond, iterationsInFlight, requestsPerSecond, connections, closedPerSecond, atMs };
 }
 

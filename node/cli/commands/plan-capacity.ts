@@ -7,13 +7,16 @@ import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
+import { assumptionsOf } from "../capacity/iteration.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/source.ts";
 
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];
   const { plan } = await loadSource(file, values, io);
-  const demand = peakDemand(plan, values.latency);
+  const { "requests-per-iteration": requests, "think-time": thinkMs } = values;
+  const demand = peakDemand(plan, values.latency, { requests, thinkMs });
+  const assumptions = assumptionsOf(plan, { requests, thinkMs });
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,
@@ -24,10 +27,13 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     ports: values.ports,
     conntrack: values.conntrack,
   };
-  const capacity = capacityFor(demand, machines, requestsOf(plan).length);
+  const capacity = capacityFor(demand, machines, Math.max(requestsOf(plan).length, plan.scenarios.length));
   io.stdout.write(
-    values.json ? `${JSON.stringify({ demand, ...capacity })}\n` : text(file, demand, capacity, values["node-cores"]),
+    values.json
+      ? `${JSON.stringify({ demand, ...capacity, assumptions })}\n`
+      : text(file, demand, capacity, values["node-cores"]),
   );
+  if (!values.json) for (const assumption of assumptions) io.stdout.write(`  note: ${assumption}\n`);
   return capacity.fits ? EXIT.pass : EXIT.rateNotMet;
 }
 

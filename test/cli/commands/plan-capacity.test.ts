@@ -39,6 +39,45 @@ describe("peak demand is computed", () => {
       { iterationsPerSecond: 50, requestsPerSecond: 100 },
     ],
     [
+      "for choices, loops and parallel requests",
+      {
+        a: constant(10, {
+          flow: [
+            {
+              choose: [
+                { weight: 1, flow: [{ loop: { count: { min: 2, max: 6 } }, flow: [get] }] },
+                { weight: 3, flow: [] },
+              ],
+            },
+            { group: "g", flow: [{ parallel: [get, get, get] }, { think: "1s" }] },
+          ],
+        }),
+      },
+      { requestsPerSecond: 40, iterationsInFlight: 12 },
+    ],
+    [
+      "for user classes, of which the faster has more iterations",
+      {
+        a: {
+          executor: "constant-vus",
+          vus: 10,
+          duration: "10s",
+          flow: [{ per: "vu", choose: [{ flow: [get] }, { flow: [get, { think: "900ms" }] }] }],
+        },
+      },
+      { requestsPerSecond: 55 },
+    ],
+    [
+      "for pacing",
+      { a: { executor: "constant-vus", vus: 10, duration: "10s", pacing: "2s", flow: [get] } },
+      { requestsPerSecond: 5 },
+    ],
+    [
+      "for a connection in each iteration",
+      { a: constant(10, { http: { pool: "per-iteration" }, flow: [get, { think: "1900ms" }] }) },
+      { connections: 20, closedPerSecond: 10 },
+    ],
+    [
       "for overlapping scenarios",
       { a: constant(50), b: constant(30, { startTime: "5s" }) },
       { requestsPerSecond: 80, atMs: 5000 },
@@ -109,6 +148,20 @@ describe("peak demand is computed", () => {
       }
     });
   }
+});
+
+it("plan-capacity says what it assumes about a script, and takes the real figures", async () => {
+  const file = join(folder, "script.js");
+  writeFileSync(file, 'export const options = { vus: 10, duration: "1m" };\nexport default function () {}\n');
+  const estimate = async (...flags: string[]) => {
+    const io = new FakeIo();
+    assert.equal(await cli(["plan-capacity", file, ...flags], io), 0, io.stderr.text);
+    return io.stdout.text;
+  };
+  assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
+  const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
+  assert.match(told, /at peak: 20 requests.*own CPU time and memory are not included/s);
+  assert.doesNotMatch(told, /is taken to/);
 });
 
 describe("capacity", () => {

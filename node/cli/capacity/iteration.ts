@@ -1,0 +1,104 @@
+// Estimates what an average iteration of a scenario does, and says what had to be assumed for that.
+
+import { fixedRounds, flowsIn, stepsIn } from "../../plan/steps.ts";
+import type { Plan, Scenario, Step } from "../../plan/types.ts";
+
+export interface Average {
+  readonly requests: number;
+  /** The iteration waits for this many responses one after the other. Parallel requests count once. */
+  readonly roundTrips: number;
+  readonly thinkMs: number;
+}
+
+/** These values replace the estimate. */
+export interface Given {
+  readonly requests?: number | null | undefined;
+  readonly thinkMs?: number | null | undefined;
+}
+
+const NOTHING: Average = { requests: 0, roundTrips: 0, thinkMs: 0 };
+const ONE_REQUEST: Average = { requests: 1, roundTrips: 1, thinkMs: 0 };
+/** A plan's `count: { min, max }` is parsed to this expression. */
+const RANDOM_COUNT = /^randomInt\((\d+), ?(\d+)\)$/;
+
+/** A script's scenario has no steps. */
+export function averageOf({ flow }: Scenario, latencyMs: number, given: Given): Average {
+  const own = flow.length === 0 ? ONE_REQUEST : ofFlow(flow, latencyMs);
+  const requests = given.requests ?? own.requests;
+  const roundTrips = own.requests === 0 ? requests : (own.roundTrips * requests) / own.requests;
+  return { requests, roundTrips, thinkMs: given.thinkMs ?? own.thinkMs };
+}
+
+export function durationMsOf({ roundTrips, thinkMs }: Average, latencyMs: number): number {
+  return roundTrips * latencyMs + thinkMs;
+}
+
+function ofFlow(flow: readonly Step[], latencyMs: number): Average {
+  return weighted(flow.map((step) => [1, ofStep(step, latencyMs)]));
+}
+
+function ofStep(step: Step, latencyMs: number): Average {
+  const of = (flow: readonly Step[]): Average => ofFlow(flow, latencyMs);
+  switch (step.kind) {
+    case "request":
+      return ONE_REQUEST;
+    case "think":
+      return { ...NOTHING, thinkMs: (step.minMs + step.maxMs) / 2 };
+    case "choose": {
+      const total = step.branches.reduce((sum, { weight }) => sum + weight, 0);
+      const branches = step.branches.map(({ weight, flow }) => [weight / total, of(flow)] as const);
+      return weighted(step.per === "vu" ? byIterations(branches, latencyMs) : branches);
+    }
+    case "if":
+      return weighted([step.flow, step.otherwise].map((flow) => [0.5, of(flow)]));
+    case "loop":
+      return weighted([[roundsOf(step) ?? 1, of(step.flow)]]);
+    case "parallel": {
+      const parts = step.steps.map((each) => of([each]));
+      const longest = parts.reduce((a, b) => (durationMsOf(b, latencyMs) > durationMsOf(a, latencyMs) ? b : a));
+      return { ...longest, requests: of(step.steps).requests };
+    }
+    default:
+      return of(flowsIn(step).flatMap(([, flow]) => flow));
+  }
+}
+
+type Part = readonly [factor: number, Average];
+
+/** The weights of user classes divide the VUs, so a class with short iterations has more than its share of those. */
+function byIterations(classes: readonly Part[], latencyMs: number): Part[] {
+  const rates = classes.map(([share, average]) => share / Math.max(durationMsOf(average, latencyMs), latencyMs));
+  const total = rates.reduce((sum, rate) => sum + rate, 0);
+  return classes.map(([, average], i) => [rates[i]! / total, average]);
+}
+
+function roundsOf(loop: Extract<Step, { kind: "loop" }>): number | null {
+  const [, min, max] = RANDOM_COUNT.exec(String(loop.count))?.map(Number) ?? [];
+  return min === undefined ? fixedRounds(loop) : (min + max!) / 2;
+}
+
+function weighted(parts: readonly Part[]): Average {
+  const sum = (key: keyof Average): number => parts.reduce((total, [factor, part]) => total + factor * part[key], 0);
+  return { requests: sum("requests"), roundTrips: sum("roundTrips"), thinkMs: sum("thinkMs") };
+}
+
+/** Returns a sentence for everything about the iterations that the plan does not show. */
+export function assumptionsOf(plan: Plan, { requests = null, thinkMs = null }: Given): string[] {
+  const remedy = "loadswarm debug shows an iteration, and --requests-per-iteration sets the number";
+  if (plan.script !== undefined) {
+    return [
+      "a script's options give its iterations and VUs, but only running it shows what an iteration does",
+      ...(requests === null ? [`an iteration is taken to send one request; ${remedy}`] : []),
+      ...(thinkMs === null ? ["an iteration is taken not to sleep; --think-time sets its pauses"] : []),
+      "the script's own CPU time and memory are not included; measure --requests-per-core with this script",
+    ];
+  }
+  const steps = requests === null ? plan.scenarios.flatMap(({ flow }) => stepsIn(flow)) : [];
+  const guesses = [
+    ...(steps.some(({ kind }) => kind === "if") ? ["a condition is taken to hold half of the time"] : []),
+    ...(steps.some((step) => step.kind === "loop" && roundsOf(step) === null)
+      ? ["a loop of unknown length is taken to have one round"]
+      : []),
+  ];
+  return guesses.length === 0 ? [] : [`${guesses.join(", and ")}; ${remedy}`];
+}
