@@ -1,67 +1,70 @@
-// Collects the conversion notes: which parts of an Artillery script have no equivalent, and what else the plan needs.
+// Collects what a conversion has to say about each place in an Artillery file.
 
-/** All `Notes` objects of one conversion share this state. */
-interface NoteStore {
-  /** Maps each message to the places in the script that it applies to. */
-  readonly places: Map<string, string[]>;
-  readonly environment: Set<string>;
-  /** Maps the name of each generated integer column to its first and last value. */
-  readonly ranges: Map<string, readonly [number, number]>;
+import type { Path } from "../../plan/syntax/diagnostics.ts";
+
+export interface Note {
+  readonly path: Path;
+  readonly message: string;
+  /** A refusal means that there is no plan, because it would send other requests than the file does. */
+  readonly isRefusal: boolean;
 }
 
-/** A note lists at most this many places, because the same message may apply to every request. */
-const MAX_PLACES = 3;
+const USE_A_SCRIPT =
+  "plans run no JavaScript; write the test as a k6 script, which loadswarm runs too (see: loadswarm init test.js)";
 
-export class Notes {
-  readonly #at: string;
-  readonly #store: NoteStore;
+interface Store {
+  readonly notes: Note[];
+  /** Maps a part of the plan to the place that it was converted from. */
+  readonly origins: WeakMap<object, Path>;
+}
 
-  constructor(at = "", store: NoteStore = { places: new Map(), environment: new Set(), ranges: new Map() }) {
-    this.#at = at;
+/** A place in the Artillery file. All places of one conversion share their notes. */
+export class Place {
+  readonly path: Path;
+  readonly #store: Store;
+
+  constructor(path: Path = [], store: Store = { notes: [], origins: new WeakMap() }) {
+    this.path = path;
     this.#store = store;
   }
 
-  /** Returns the notes for a child key or index of this place in the script. */
-  below(key: string | number): Notes {
-    const step = typeof key === "number" ? `[${key}]` : this.#at === "" ? key : `.${key}`;
-    return new Notes(`${this.#at}${step}`, this.#store);
+  get notes(): readonly Note[] {
+    return this.#store.notes;
   }
 
-  add(message: string): void {
-    const places = this.#store.places.get(message) ?? [];
-    if (!places.includes(this.#at)) places.push(this.#at);
-    this.#store.places.set(message, places);
+  below(...keys: Path): Place {
+    return new Place([...this.path, ...keys], this.#store);
   }
 
-  /** Records that the plan needs an environment variable. */
-  needs(variable: string): void {
-    this.#store.environment.add(variable);
+  /** Returns the place of an item, where a single item may stand in place of a list. */
+  itemOf(list: unknown, index: number): Place {
+    return Array.isArray(list) ? this.below(index) : this;
   }
 
-  /** Registers a data column with the integers from `first` to `last` and returns its name. */
-  range(first: number, last: number): string {
-    const name = `from${first}to${last}`.replaceAll("-", "minus");
-    this.#store.ranges.set(name, [first, last]);
-    return name;
+  note(message: string): void {
+    this.#store.notes.push({ path: this.path, message, isRefusal: false });
   }
 
-  ranges(): ReadonlyMap<string, readonly [number, number]> {
-    return this.#store.ranges;
+  refuse(message: string): void {
+    this.#store.notes.push({ path: this.path, message, isRefusal: true });
   }
 
-  /** Returns the notes as `place: message` lines, in the order in which they were added. */
-  all(): string[] {
-    const { places, environment } = this.#store;
-    const lines = Array.from(places, ([message, all]) => {
-      const more = all.length > MAX_PLACES ? ` and ${all.length - MAX_PLACES} more` : "";
-      return `${all.slice(0, MAX_PLACES).join(", ")}${more}: ${message}`;
-    });
-    const names = Array.from(environment, (name) => `$${name}`).join(" ");
-    return names === ""
-      ? lines
-      : [
-          ...lines,
-          `substitute the environment variables before running the plan: envsubst '${names}' < PLAN | loadswarm run -`,
-        ];
+  refuseJavaScript(what = "calls a function of a processor"): void {
+    this.refuse(`${what}, but ${USE_A_SCRIPT}`);
+  }
+
+  /** Notes each key of a map that is not `known`. */
+  noteOthers(map: object, known: readonly string[]): void {
+    for (const key of Object.keys(map)) if (!known.includes(key)) this.below(key).note("has no effect in the plan");
+  }
+
+  /** Records that a part of the plan comes from this place, so that the plan's own errors get a line in the file. */
+  gives<T extends object>(part: T): T {
+    this.#store.origins.set(part, this.path);
+    return part;
+  }
+
+  originOf(part: object): Path | undefined {
+    return this.#store.origins.get(part);
   }
 }

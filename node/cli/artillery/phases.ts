@@ -1,54 +1,88 @@
-// Converts Artillery's load phases to the stages of an arrival rate.
+// Converts Artillery's phases to an arrival rate.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
-import type { Notes } from "./notes.ts";
-import { durationOf, listOf, numberOf, type Values } from "./values.ts";
-
-export interface Stage {
-  readonly duration: string;
-  readonly target: number;
-}
+import type { Place } from "./notes.ts";
+import { type Environment, refuseSetting, setting } from "./templates.ts";
+import { type Values, durationMsOf, durationText, listOf, mapOf, numberOf } from "./values.ts";
 
 export interface Load {
-  /** The stage targets are new users per second, summed over all scenarios. */
-  readonly stages: readonly Stage[];
-  readonly maxVUs: number | null;
+  /** These are the executor's keys of a scenario. */
+  readonly executor: Values;
+  /** The number of users in the whole run, or null if it depends on a variable that is not set yet. */
+  readonly users: number | null;
 }
 
-/** Artillery runs a single user if a script has no phases. */
+/** A text is an environment variable that the plan fills in. */
+type Amount = number | string;
+
+interface Phase {
+  readonly durationMs: Amount;
+  readonly from: Amount;
+  readonly to: Amount;
+  readonly count: number | null;
+  readonly maxVUs: Amount | null;
+}
+
+const KEYS = ["name", "duration", "pause", "arrivalRate", "arrivalCount", "rampTo", "maxVusers", "mode"];
+/** Artillery runs a single user if a file has no phases. */
 const ONE_USER = { duration: 1, arrivalCount: 1 };
+const VARIABLE = /^\{\{ env\.\w+ \}\}$/;
 
-export function loadOf(phases: unknown, notes: Notes): Load {
-  const list = phases === undefined ? [ONE_USER] : listOf(phases);
-  const stages: Stage[] = [];
-  const maxVUsValues: number[] = [];
-  for (const [i, phase] of list.entries()) {
-    const at = notes.below(i);
-    if (!isMap(phase)) at.add("is not a phase and was omitted");
-    else {
-      stages.push(...stagesOf(phase, at));
-      const maxVusers = numberOf(phase["maxVusers"]);
-      if (maxVusers !== null) maxVUsValues.push(maxVusers);
-    }
-  }
-  if (new Set(maxVUsValues).size > 1 || (maxVUsValues.length > 0 && maxVUsValues.length < list.length))
-    notes.add("maxVusers cannot differ between phases; the highest value applies to all of them");
-  return { stages, maxVUs: maxVUsValues.length === 0 ? null : Math.max(...maxVUsValues) };
+export function loadOf(config: Values, env: Environment, configAt: Place): Load {
+  const at = configAt.below("phases");
+  const written = config["phases"] === undefined ? [ONE_USER] : listOf(config["phases"]);
+  const phases = written.map((each, i) => phaseOf({ mode: config["mode"], ...mapOf(setting(each, env)) }, at.below(i)));
+  const isKnown = phases.every(({ durationMs, from, to }) => [durationMs, from, to].every(Number.isFinite));
+  const total = (sum: number, { durationMs, from, to }: Phase): number =>
+    sum + ((+from + +to) / 2) * (+durationMs / 1000);
+  const users = isKnown ? Math.round(phases.reduce(total, 0) * 1e6) / 1e6 : null;
+  if (users === 0 && !at.notes.some(({ isRefusal }) => isRefusal)) at.refuse("must start at least one user");
+  return { executor: at.gives({ ...executorOf(phases), ...limitOf(phases, at) }), users };
 }
 
-function stagesOf(phase: Values, notes: Notes): Stage[] {
-  const { arrivalRate = 0, rampTo, arrivalCount, pause } = phase;
-  const lasts = durationOf(phase["duration"] ?? pause);
-  const from =
-    arrivalCount === undefined ? numberOf(arrivalRate) : (numberOf(arrivalCount) ?? Number.NaN) / (lasts?.seconds ?? 1);
-  const to = rampTo === undefined ? from : numberOf(rampTo);
-  if (lasts === null || from === null || to === null || Number.isNaN(from)) {
-    notes.add("has a duration or rate that is not a number and was omitted");
-    return [];
+function phaseOf(phase: Values, at: Place): Phase {
+  at.noteOthers(phase, KEYS);
+  if (phase["mode"] === "poisson") at.note("has users that arrive at even intervals in the plan, not at random ones");
+  const read = (key: string, parse: (value: unknown) => number | null, wanted: string): Amount => {
+    const value = parse(phase[key]);
+    if (value !== null && value >= 0) return value;
+    // An arrival count is divided by its duration, so both must be known.
+    if (VARIABLE.test(String(phase[key])) && phase["arrivalCount"] === undefined) return String(phase[key]);
+    refuseSetting(phase[key], wanted, at.below(key));
+    return 0;
+  };
+  const amount = (key: string): Amount | null => (phase[key] === undefined ? null : read(key, numberOf, "a number"));
+  const isPause = phase["pause"] !== undefined;
+  const durationMs = read(isPause ? "pause" : "duration", durationMsOf, "seconds or a duration such as 5m");
+  if (isPause) return { durationMs, from: 0, to: 0, count: null, maxVUs: null };
+  const [count, rate, rampTo, maxVUs] = ["arrivalCount", "arrivalRate", "rampTo", "maxVusers"].map(amount);
+  if (count === null && rate === null) at.refuse("needs arrivalRate, arrivalCount or pause");
+  if (count === null) return { durationMs, from: rate ?? 0, to: rampTo ?? rate ?? 0, count, maxVUs: maxVUs ?? null };
+  const even = durationMs === 0 ? 0 : (Number(count) * 1000) / Number(durationMs);
+  return { durationMs, from: even, to: even, count: Number(count), maxVUs: maxVUs ?? null };
+}
+
+function executorOf(phases: readonly Phase[]): Values {
+  const text = (ms: Amount): string => (typeof ms === "number" ? durationText(ms) : `${ms}s`);
+  const [only] = phases;
+  if (phases.length === 1 && only!.from === only!.to) {
+    const duration = text(only!.durationMs);
+    const isWhole = only!.count === null || Number.isInteger(only!.from);
+    const rate = isWhole ? { rate: only!.from } : { rate: only!.count, timeUnit: duration };
+    return { executor: "constant-arrival-rate", ...rate, duration };
   }
-  // A zero-length stage jumps to the phase's starting rate, regardless of where the previous phase ended.
-  return [
-    { duration: "0s", target: from },
-    { duration: lasts.text, target: to },
-  ];
+  // A stage of no length jumps to the rate at which a phase begins.
+  const stages = phases.flatMap(({ durationMs, from, to }, i) => [
+    ...(i === 0 || phases[i - 1]!.to === from ? [] : [{ duration: "0s", target: from }]),
+    { duration: text(durationMs), target: to },
+  ]);
+  return { executor: "ramping-arrival-rate", startRate: only?.from ?? 0, stages };
+}
+
+function limitOf(phases: readonly Phase[], at: Place): Values {
+  const limits = phases.filter(({ from, to }) => from !== 0 || to !== 0).map(({ maxVUs }) => maxVUs);
+  if (limits.every((limit) => limit === null)) return {};
+  if (new Set(limits).size === 1) return { maxVUs: limits[0] };
+  const highest = limits.every((limit) => typeof limit === "number") ? Math.max(...limits) : null;
+  at.note(`maxVusers cannot differ between phases, so ${highest === null ? "none" : "the highest"} applies`);
+  return highest === null ? {} : { maxVUs: highest };
 }

@@ -1,147 +1,121 @@
-// Converts an Artillery script to a plan and lists the parts that have no equivalent.
+// Converts a merged Artillery file to a plan.
 
-import { Document, Scalar, visit } from "yaml";
-import { LoadswarmError } from "../../common/errors.ts";
-import { printableLines } from "../../common/printable.ts";
-import { LIMITS } from "../../plan/defaults.ts";
+import { basename, extname } from "node:path";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
-import { dataOf, rangesOf, type ReadFile } from "./data.ts";
-import { thresholdsOf } from "./ensure.ts";
-import { Notes } from "./notes.ts";
+import { filled, plainName } from "../convert/plan-text.ts";
+import type { Findings, FlowContext, Settings } from "./context.ts";
+import { type Bound, boundsOf, endpointOf, thresholdsOf } from "./ensure.ts";
+import { longestMs } from "./flow.ts";
+import { Place } from "./notes.ts";
+import { type PayloadContext, Payloads } from "./payload.ts";
 import { loadOf } from "./phases.ts";
-import { lowerCased, type UserDefaults } from "./request.ts";
-import { scenariosOf } from "./scenarios.ts";
-import { templates } from "./templates.ts";
-import { durationOf, merged, type Values } from "./values.ts";
+import { FAIL_ON } from "./request.ts";
+import { engineFlowOf, usersOf } from "./scenarios.ts";
+import { Scope } from "./scope.ts";
+import type { Script } from "./script.ts";
+import { builtInVariables, deferredVariables, settingsOf } from "./settings.ts";
+import { setting } from "./templates.ts";
+import { type Values, durationText, mapOf } from "./values.ts";
+import { splitWsTarget } from "./websocket.ts";
+
+/** Artillery's HTTP client follows this many redirects. */
+const MAX_REDIRECTS = 10;
+/** Artillery waits for its last user without a limit. The plan waits as long as a user can take, within these bounds. */
+const MIN_GRACEFUL_STOP_MS = 30_000;
+const MAX_GRACEFUL_STOP_MS = 86_400_000;
+
+/** An arrival that is late on a busy machine is dropped, which would leave nothing of a run with a single user. */
+const ONE_USER = { executor: "shared-iterations", vus: 1, iterations: 1 };
 
 export interface Converted {
   readonly plan: Values;
-  /** This is the plan in YAML. */
-  readonly text: string;
-  /** Each note has the form `place: message`. */
-  readonly notes: readonly string[];
+  /** The top of the file, which has the notes. */
+  readonly at: Place;
+  /** The paths of the payloads. */
+  readonly paths: readonly string[];
 }
 
-/** These keys of each config section are either converted or safe to ignore. */
-const KNOWN = {
-  config: [
-    "target",
-    "phases",
-    "http",
-    "defaults",
-    "variables",
-    "payload",
-    "ensure",
-    "plugins",
-    "environments",
-    "apdex",
-    "timeout",
-  ],
-  http: ["timeout", "defaults", "extendedMetrics"],
-  defaults: ["headers", "cookie"],
-  plugins: ["ensure", "expect", "apdex", "metrics-by-endpoint"],
-} as const;
-
-export function isArtillery(script: unknown): script is Values {
-  return isMap(script) && isMap(script["config"]) && Array.isArray(script["scenarios"]);
+export interface ConvertOptions extends PayloadContext {
+  readonly scenarioName: string | null;
 }
 
-/**
- * Converts a script to a plan called `name`. Loops are unrolled as far as the limits of a plan allow.
- * @throws LoadswarmError USAGE if the script lacks the environment
- */
-export function convertArtillery(script: Values, name: string, environment: string | null, read: ReadFile): Converted {
-  let maxLoopSteps: number = LIMITS.steps;
-  for (let attempt = 0; ; attempt++) {
-    const { plan, notes } = convertWith(script, name, environment, read, maxLoopSteps);
-    const flows = Object.values(plan["scenarios"] as Record<string, { flow: Values[] }>).map(({ flow }) => flow);
-    const longest = Math.max(0, ...flows.map((flow) => flow.length));
-    const requests = flows.flat().filter((step) => !("think" in step)).length;
-    let usage = Math.max(longest / LIMITS.steps, requests / LIMITS.requests);
-    if (usage <= 1 || maxLoopSteps === 0) {
-      const text = yamlOf(plan);
-      usage = Buffer.byteLength(text) / LIMITS.textBytes;
-      if (usage <= 1 || maxLoopSteps === 0) return { plan, text, notes };
-    }
-    // The minimum grows with each attempt, so that the search also ends soon if loops are not the cause.
-    maxLoopSteps = Math.floor(Math.min(maxLoopSteps, longest) / Math.max(usage, 1 + 0.01 * 2 ** attempt));
-  }
-}
-
-/** Strings with control characters get double quotes, because YAML reads escapes only there. */
-function yamlOf(plan: unknown): string {
-  const document = new Document(plan, { aliasDuplicateObjects: false });
-  visit(document, {
-    Scalar(_key, node) {
-      if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;
-    },
-  });
-  return printableLines(document.toString({ lineWidth: 0 }));
-}
-
-function convertWith(
-  script: Values,
-  name: string,
-  environment: string | null,
-  read: ReadFile,
-  maxLoopSteps: number,
-): Omit<Converted, "text"> {
-  const notes = new Notes();
-  const at = notes.below("config");
-  const config = configOf(script["config"] as Values, environment, at);
-  const mapAt = (key: string, within: Values = config): Values => (isMap(within[key]) ? within[key] : {});
-  const [http, plugins] = [mapAt("http"), mapAt("plugins")];
-  const defaults = { ...mapAt("defaults"), ...mapAt("defaults", http) };
-  for (const [what, map] of Object.entries({ config, http, defaults, plugins })) {
-    const unknown = Object.keys(map).filter(
-      (key) => !(KNOWN[what as keyof typeof KNOWN] as readonly string[]).includes(key),
-    );
-    for (const key of unknown)
-      (what === "config" ? at : at.below(what)).below(key).add("has no equivalent and was omitted");
-  }
-  for (const hook of ["before", "after"])
-    if (script[hook] !== undefined) notes.below(hook).add("has no equivalent and was omitted");
-  const target = URL.parse(String(config["target"] ?? ""));
-  if (target === null) at.below("target").add("is not a URL; set the target in the plan or with --target-url");
-  const user = (): UserDefaults => ({
-    path: target === null ? "" : target.pathname.replace(/\/$/, ""),
-    headers: lowerCased(defaults["headers"], at.below("defaults")),
-    cookies: templates({ ...mapAt("cookie", defaults) }, at.below("defaults")) as Values,
-    timeout: durationOf(http["timeout"] ?? config["timeout"])?.text ?? null,
-  });
-  const data = dataOf(config["variables"], config["payload"], read, at);
-  const scenarios = scenariosOf(
-    script["scenarios"] as unknown[],
-    loadOf(config["phases"], at.below("phases")),
-    () => ({ defaults: user(), maxLoopSteps }),
-    notes,
+export function convertScript({ file, values, environment }: Script, options: ConvertOptions): Converted {
+  const at = new Place();
+  const [config, configAt] = [mapOf(values["config"]), at.below("config")];
+  const bounds = ensuredBy(config, options, configAt);
+  const endpoints = new Set(bounds.flatMap((bound) => endpointOf(bound) ?? []));
+  const settings = settingsOf(config, options.env, endpoints, configAt);
+  checkTarget(config, environment, configAt);
+  const { executor, users } = loadOf(config, options.env, configAt);
+  const payloads = new Payloads(config["payload"], options, configAt.below("payload"));
+  const findings: Findings = { origins: new Set(), stepNames: new Map(), endpoints: new Set(), hasChecks: false };
+  const scope = new Scope(
+    new Map([...builtInVariables(settings.target, environment), ...payloads.variables]),
+    new Map([...payloads.lists, ...deferredVariables(config["variables"], configAt.below("variables"))]),
+    payloads.taken,
   );
-  const tables = { ...data, ...rangesOf(notes) };
-  const thresholds = thresholdsOf({ ...mapAt("ensure", plugins), ...mapAt("ensure") }, at.below("ensure"));
-  // With the expect plugin, a failed check makes Artillery exit with an error. This threshold does the same.
-  if (isMap(plugins["expect"]) && scenarios.haveChecks) thresholds["checks"] = ["rate>=1"];
+  const hook = (key: string, own: Scope): Values[] =>
+    isMap(values[key])
+      ? engineFlowOf(values[key], null, { settings, findings, scope: own, isHook: true }, at.below(key))
+      : [];
+  const setup = hook("before", scope);
+  const contextOf = (): FlowContext => ({ settings, findings, scope: scope.inherited(), isHook: false });
+  const { name, flow } = usersOf(values, options.scenarioName, contextOf, at.below("scenarios"));
+  const teardown = hook("after", scope.inherited());
+  const thresholds = thresholdsOf(bounds, users, findings.endpoints);
+  // With the expect plugin, one failed expectation fails the run.
+  if (settings.expect !== null && findings.hasChecks) thresholds["checks"] = ["rate==1"];
+  const waitMs = Math.min(MAX_GRACEFUL_STOP_MS, Math.max(MIN_GRACEFUL_STOP_MS, longestMs(flow, settings.timeoutMs)));
+  const wait = durationText(Math.ceil(waitMs / 1000) * 1000);
+  const scenario = users === 1 ? { ...ONE_USER, maxDuration: wait, flow } : { ...executor, gracefulStop: wait, flow };
   const plan = {
-    name,
-    ...(target === null ? {} : { target: target.origin }),
-    scenarios: scenarios.byName,
-    ...(Object.keys(tables).length === 0 ? {} : { data: tables }),
-    ...(Object.keys(thresholds).length === 0 ? {} : { thresholds }),
+    name: plainName(basename(file, extname(file)), "artillery"),
+    target: targetsOf(settings, findings.origins, configAt.below("target")),
+    ...(String(mapOf(config["tls"])["rejectUnauthorized"]) === "false" ? { tls: { insecure: true } } : {}),
+    defaults: defaultsOf(config, settings),
+    ...filled("data", payloads.tables),
+    ...filled("setup", setup),
+    scenarios: { [name]: configAt.below("phases").gives(scenario) },
+    ...filled("teardown", teardown),
+    ...filled("thresholds", thresholds),
   };
-  return { plan, notes: notes.all() };
+  return { plan: configAt.below("target").gives(plan), at, paths: payloads.paths };
 }
 
-function configOf(config: Values, environment: string | null, notes: Notes): Values {
-  const environments = isMap(config["environments"]) ? config["environments"] : {};
-  const names = Object.keys(environments).join(", ");
-  if (environment === null) {
-    if (names !== "")
-      notes.below("environments").add(`no environment was applied; choose one with --environment: ${names}`);
-    return config;
-  }
-  if (isMap(environments[environment])) return merged(config, environments[environment]) as Values;
-  throw new LoadswarmError(
-    "USAGE",
-    `--environment: the script has no environment called ${environment}`,
-    names === "" ? "The script defines no environments. Leave the option out." : `Choose one of: ${names}.`,
-  );
+function ensuredBy(config: Values, { env }: ConvertOptions, at: Place): Bound[] {
+  const plugins = mapOf(config["plugins"]);
+  if (!isMap(config["ensure"])) return boundsOf(mapOf(setting(plugins["ensure"], env)), at.below("plugins", "ensure"));
+  if (!("ensure" in plugins))
+    at.below("ensure").note("is checked by the plan, whereas Artillery 2 needs config.plugins.ensure for that");
+  return boundsOf(mapOf(setting(config["ensure"], env)), at.below("ensure"));
+}
+
+function checkTarget(config: Values, environment: string | null, at: Place): void {
+  const names = Object.keys(mapOf(config["environments"])).join(", ");
+  const choice = `choose one with --environment: ${names}`;
+  const canChoose = environment === null && names !== "";
+  if (typeof config["target"] !== "string") {
+    const remedy = canChoose
+      ? `an environment may have it, so ${choice}`
+      : "give --target URL or --artillery-config FILE";
+    at.below("target").refuse(`is missing; ${remedy}`);
+  } else if (canChoose) at.below("environments").note(`no environment was applied; ${choice}`);
+}
+
+function targetsOf({ target: whole, env }: Settings, origins: ReadonlySet<string>, at: Place): unknown {
+  const target = splitWsTarget(whole)?.origin ?? whole;
+  const own = URL.parse(target.replace(/\{\{ env\.(\w+) \}\}/g, (_, name: string) => env[name] ?? ""))?.origin;
+  const others = [...origins].filter((origin) => origin !== own);
+  return others.length === 0 ? target : at.gives([target, ...others]);
+}
+
+/** Each Artillery user has its own connection and cookies. */
+function defaultsOf(config: Values, { sharedHeaders, timeoutMs }: Settings): Values {
+  const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";
+  return {
+    headers: sharedHeaders,
+    timeout: durationText(timeoutMs),
+    failOn: FAIL_ON,
+    http: { cookies: true, redirects: MAX_REDIRECTS, pool },
+  };
 }

@@ -1,147 +1,224 @@
-// Converts one request of an Artillery flow to a step of a plan.
+// Converts one request of an Artillery flow to the steps of a plan.
 
-import { METHODS } from "../../plan/protocols/http.ts";
+import { extname } from "node:path";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
-import type { Notes } from "./notes.ts";
-import { template, templates } from "./templates.ts";
-import { durationOf, listOf, numberOf, type Values } from "./values.ts";
+import { isTransportHeader, mediaTypeOf } from "../convert/http.ts";
+import { filled } from "../convert/plan-text.ts";
+import { capturesOf } from "./captures.ts";
+import { conditionOf } from "./conditions.ts";
+import type { FlowContext, Section } from "./context.ts";
+import { Expectations } from "./expect.ts";
+import type { Place } from "./notes.ts";
+import type { Scope } from "./scope.ts";
+import { field, hasTemplate, jsonValue, refuseSetting, setting, template } from "./templates.ts";
+import { type Values, listOf, mapOf, numberOf, quoted } from "./values.ts";
 
-/** These defaults apply to every request of an Artillery user. */
-export interface UserDefaults {
-  /** The path of the target URL is prepended to the path of each request. */
-  readonly path: string;
-  /** The default headers have lower-case names, and their templates are already converted. */
-  readonly headers: Values;
-  /** Cookies accumulate here, because a user keeps sending a cookie once a request has set it. */
-  readonly cookies: Values;
-  readonly timeout: string | null;
+export const HOOKS = ["beforeRequest", "afterResponse", "beforeScenario", "afterScenario", "onError"];
+/** A network error or a failed capture ends an Artillery user, whereas an error status does not. */
+export const FAIL_ON = ["error", "capture"];
+const KEYS = [
+  ..."url uri name headers json body form formData qs cookie auth capture match expect gzip".split(" "),
+  ..."followRedirect maxRedirects ifTrue probability timeout allowGetBody setContentLengthHeader".split(" "),
+  ...HOOKS,
+];
+const MAX_NAME_LENGTH = 190;
+
+export function refuseHooks(options: Values, at: Place): void {
+  for (const hook of HOOKS) if (listOf(options[hook]).length > 0) at.below(hook).refuseJavaScript();
 }
 
-const SUPPORTED_KEYS = [
-  "url",
-  "uri",
-  "name",
-  "headers",
-  "json",
-  "body",
-  "form",
-  "qs",
-  "cookie",
-  "auth",
-  "capture",
-  "match",
-  "expect",
-  "timeout",
-  "gzip",
-  "followRedirect",
-];
+/** The files of a plan are known before the run, so a file that a variable chooses needs a step for each value. */
+export function requestOf(method: string, written: unknown, context: FlowContext, at: Place): Values[] {
+  const options: Values = isMap(written) ? written : { url: written };
+  const parts = Object.entries(mapOf(options["formData"]));
+  const name = parts.map(([, part]) => /\{\{\s*(\w+)\s*\}\}/.exec(String(mapOf(part)["fromFile"]))?.[1]).find(Boolean);
+  const choices = new Set(name === undefined ? [] : listOf(context.settings.variables[name]).map(String));
+  if (choices.size === 0 || hasTemplate([...choices])) return stepsOf(method, options, context, at);
+  const placeholder = new RegExp(String.raw`\{\{\s*${name}\s*\}\}`, "g");
+  return Array.from(choices, (choice) => {
+    const chosen = parts.map(([key, part]) => {
+      const { fromFile } = mapOf(part);
+      return [
+        key,
+        typeof fromFile === "string" ? { ...mapOf(part), fromFile: fromFile.replace(placeholder, () => choice) } : part,
+      ];
+    });
+    const flow = requestOf(method, { ...options, formData: Object.fromEntries(chosen) }, context, at);
+    return at.gives({ if: `${context.scope.get(name!)!.expression} == ${quoted(choice)}`, flow });
+  });
+}
 
-/** Converts a request step. Returns null if the step is not a request. */
-export function requestOf(step: Values, defaults: UserDefaults, notes: Notes): Values | null {
-  const method = METHODS.find((each) => isMap(step[each]) || typeof step[each] === "string");
-  if (method === undefined) return null;
-  const at = notes.below(method);
-  const options: Values = isMap(step[method]) ? step[method] : { url: step[method] };
-  for (const key of Object.keys(options))
-    if (!SUPPORTED_KEYS.includes(key)) at.add(`${key} has no equivalent and was omitted`);
-  if (isMap(options["cookie"])) Object.assign(defaults.cookies, templates(options["cookie"], at));
-  const headers = { ...defaults.headers, ...headersOf(options, defaults.cookies, at) };
-  const timeout = durationOf(options["timeout"])?.text ?? defaults.timeout;
+function stepsOf(method: string, options: Values, context: FlowContext, at: Place): Values[] {
+  const { scope, settings } = context;
+  const { ifTrue, probability, followRedirect, maxRedirects, timeout } = options;
+  at.noteOthers(options, KEYS);
+  refuseHooks(options, at);
+  if (timeout !== undefined) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
+  const condition = ifTrue === undefined ? null : conditionOf(ifTrue, scope, at.below("ifTrue"));
+  const url = urlOf(options, context, at);
+  const redirects = followRedirect === false ? 0 : numberOf(maxRedirects);
+  const request = {
+    [method]: url,
+    ...labelsOf(options, context),
+    ...filled("query", queryOf(options["qs"], scope, at.below("qs"))),
+    ...headersOf(options, context, at),
+    ...filled("cookies", cookiesOf(options["cookie"], url, context, at.below("cookie"))),
+    ...bodyOf(options, context, at),
+    ...(redirects === null ? {} : { redirects }),
+  };
+  const isSkippable = ifTrue !== undefined || probability !== undefined;
+  const { capture, after } = capturesOf(options, { scope, isStrict: settings.isCaptureStrict, isSkippable }, at);
+  const { capture: helpers, ...checks } = checksOf(options["expect"], context, at.below("expect"));
+  const step = at.gives({ ...request, ...filled("capture", { ...capture, ...mapOf(helpers) }), ...checks });
+  const steps = condition === null ? [step, ...after] : [at.gives({ if: condition, flow: [step, ...after] })];
+  return probability === undefined ? steps : withProbability(steps, setting(probability, settings.env), at);
+}
+
+function withProbability(flow: Values[], written: unknown, at: Place): Values[] {
+  const percent = numberOf(written);
+  if (percent === null) refuseSetting(written, "a percentage", at.below("probability"));
+  if (percent === null || percent >= 100) return flow;
+  if (percent <= 0) return [{ if: "false", flow }];
+  const branches = [
+    { weight: percent, flow },
+    { weight: 100 - percent, flow: [] },
+  ];
+  return [at.gives({ choose: branches })];
+}
+
+function urlOf(options: Values, context: FlowContext, request: Place): string {
+  const at = request.below(options["url"] === undefined ? "uri" : "url");
+  let text = String(options["url"] ?? options["uri"] ?? "").replace(/^\{\{\s*target\s*\}\}(?=\/)/, "");
+  if (!/^(?:\/|https?:\/\/|\{\{)/.test(text)) at.refuse("must begin with / or http, as Artillery requires");
+  if (options["qs"] !== undefined && text.includes("?")) {
+    at.note("its query was left out, because under Artillery qs replaces it");
+    text = text.slice(0, text.indexOf("?"));
+  }
+  return urlTemplate(text, context, at);
+}
+
+/** Converts the template of a URL, and records the origin of an absolute one. */
+export function urlTemplate(text: string, { scope, settings, findings }: FlowContext, at: Place): string {
+  const start = /^(?:(?:http|ws)s?:\/\/|\{\{\s*\$(?:env|processEnvironment)\.)[^/?#]*/.exec(text)?.[0] ?? "";
+  const origin = URL.parse(String(setting(start, settings.env)))?.origin;
+  if (origin !== undefined && !origin.includes("{")) findings.origins.add(origin);
+  else if (start !== "") at.note("its host is not known before the run, and only the plan's targets get requests");
+  // A plan inserts a variable at the start of a URL unchanged.
+  return template(text, scope, at, true).replace(/^(\{\{ [^{}]*) \| raw \}\}/, "$1 }}");
+}
+
+/** A plan's step names are unique, whereas Artillery adds up the requests of one name. */
+function labelsOf({ name, url, uri }: Values, { settings, findings }: FlowContext): Values {
+  const endpoint = [name, String(url ?? uri).split("?")[0]].find((each) => settings.endpoints.has(each as string));
+  if (endpoint !== undefined) findings.endpoints.add(endpoint as string);
+  const tags = endpoint === undefined ? {} : { tags: { endpoint: String(endpoint).replace(/[{}]/g, "") } };
+  if (name === undefined || name === null || name === "") return tags;
+  const wanted = String(name).trim().slice(0, MAX_NAME_LENGTH);
+  const count = (findings.stepNames.get(wanted) ?? 0) + 1;
+  findings.stepNames.set(wanted, count);
+  return { name: count === 1 ? wanted : `${wanted} #${count}`, ...tags };
+}
+
+/** Artillery sends an empty value in place of a map. */
+function queryOf(qs: unknown, scope: Scope, at: Place): Values {
+  const entries = Object.entries(mapOf(qs)).map(([name, value]) => {
+    const convert = (each: unknown): string => field(typeof each === "object" ? "" : each, scope, at.below(name));
+    return [template(name, scope, at), Array.isArray(value) ? value.map(convert) : convert(value)] as const;
+  });
+  return Object.fromEntries(entries.filter(([, value]) => !Array.isArray(value) || value.length > 0));
+}
+
+export function convertedHeaders({ values, at }: Section, scope: Scope): Values {
+  const headers: Values = {};
+  for (const [name, value] of Object.entries(values)) {
+    if (isTransportHeader(name)) at.below(name).note("was left out, because loadswarm sets this header itself");
+    else headers[name.toLowerCase()] = field(Array.isArray(value) ? value.join(", ") : value, scope, at.below(name));
+  }
+  return headers;
+}
+
+function headersOf(options: Values, { scope, settings }: FlowContext, at: Place): Values {
+  const { "accept-encoding": _, ...uncompressed } = settings.sharedHeaders;
+  const isPlain = options["gzip"] === false;
+  const headers = {
+    ...(isPlain ? uncompressed : {}),
+    ...convertedHeaders(settings.headers, scope),
+    ...convertedHeaders({ values: mapOf(options["headers"]), at: at.below("headers") }, scope),
+  };
+  const { auth } = options;
+  if (isMap(auth)) delete headers["authorization"];
+  const credential = (key: string): string => field(mapOf(auth)[key], scope, at.below("auth", key));
   return {
-    [method]: urlOf(options, defaults.path, at),
-    ...(typeof options["name"] === "string" ? { name: options["name"] } : {}),
+    ...(isPlain ? { defaults: false } : {}),
     ...filled("headers", headers),
-    ...bodyOf(options, at),
-    ...(timeout === null ? {} : { timeout }),
-    ...filled("expect", expectOf(options, at)),
-    ...filled("capture", captureOf(options["capture"], at.below("capture"))),
+    ...(isMap(auth) ? { auth: { basic: { username: credential("user"), password: credential("pass") } } } : {}),
   };
 }
 
-function filled(key: string, map: Values): Values {
-  return Object.keys(map).length === 0 ? {} : { [key]: map };
-}
-
-function urlOf(options: Values, path: string, notes: Notes): string {
-  const url = template(String(options["url"] ?? options["uri"] ?? "/"), notes);
-  const isWhole = /^https?:\/\//.test(url) || (path === "" && url.startsWith("{{"));
-  const whole = isWhole ? url : `${path}${/^(?:\/|\{\{)/.test(url) ? "" : "/"}${url}`;
-  if (!isMap(options["qs"])) return whole;
-  const pairs = Object.entries(options["qs"]).map(
-    ([name, value]) => `${encodeURIComponent(name)}=${template(String(value), notes)}`,
+/** Artillery stores the cookies before each request, with the folder of its URL as their path (RFC 6265, 5.1.4). */
+function cookiesOf(own: unknown, url: string, { scope, settings }: FlowContext, at: Place): Values {
+  const whole = url.startsWith("/") ? settings.target.replace(/\/$/, "") + url : url;
+  const path = /^(?:https?:\/\/[^/]*|\{\{[^{}]*\}\})((?:\/[^/?#{]*(?=\/))+)/.exec(whole)?.[1] ?? "/";
+  if (isMap(own) && Object.keys(settings.cookies.values).length === 0)
+    at.note("is sent with later requests too, which Artillery does only once the target has set a cookie");
+  const entries = [settings.cookies, { values: mapOf(own), at }].flatMap(({ values, at: place }) =>
+    Object.entries(values).map(([name, written]) => {
+      const value = template(written, scope, place.below(name));
+      return [name, path === "/" ? value : { value, path }];
+    }),
   );
-  return `${whole}${whole.includes("?") ? "&" : "?"}${pairs.join("&")}`;
+  return Object.fromEntries(entries);
 }
 
-export function lowerCased(headers: unknown, notes: Notes): Values {
-  const entries = Object.entries(isMap(headers) ? headers : {});
-  return Object.fromEntries(entries.map(([name, value]) => [name.toLowerCase(), templates(value, notes)]));
-}
-
-function headersOf({ headers, auth }: Values, cookies: Values, notes: Notes): Values {
-  const found = lowerCased(headers, notes);
-  const cookie = Object.entries(cookies).map(([name, value]) => `${name}=${String(value)}`);
-  if (cookie.length > 0) found["cookie"] = cookie.join("; ");
-  if (!isMap(auth)) return found;
-  const login = `${String(auth["user"] ?? "")}:${String(auth["pass"] ?? "")}`;
-  if (login.includes("{{"))
-    notes.add(
-      "auth contains variables, which cannot be encoded as Basic credentials; set the authorization header yourself",
-    );
-  else found["authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
-  return found;
-}
-
-function bodyOf(options: Values, notes: Notes): Values {
-  const key = ["json", "body", "form"].find((each) => options[each] !== undefined);
-  if (key === undefined) return {};
-  if (key === "json" && /"\{\{[^{}"]*\}\}"/.test(JSON.stringify(options[key]))) {
-    notes.add(
-      "a variable under json is always sent as a string; to send a number, write the JSON under body and leave the variable unquoted",
-    );
+function bodyOf(options: Values, { scope, settings }: FlowContext, at: Place): Values {
+  const { json, body, form, formData } = options;
+  if (json !== undefined && json !== null && json !== false)
+    return { json: jsonValue(json, scope, at.below("json")) ?? null };
+  if (isMap(formData)) return { multipart: multipartOf(formData, scope, at.below("formData")) };
+  if (isMap(form)) {
+    const text = (value: unknown): unknown => (Array.isArray(value) ? value.join(",") : value);
+    const entries = Object.entries(form).map(([name, value]) => [
+      name,
+      template(text(value), scope, at.below("form", name)),
+    ]);
+    return filled("form", Object.fromEntries(entries));
   }
-  return { [key]: templates(options[key], notes) };
+  if (body === undefined || body === null) return {};
+  if (typeof body !== "string") at.below("body").refuse("must be text, as Artillery requires; use json for a map");
+  const headers = { ...settings.sharedHeaders, ...settings.headers.values, ...mapOf(options["headers"]) };
+  // A plan escapes the values in a body according to its content type.
+  const isEscaped = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
+  return { body: template(body, scope, at.below("body"), isEscaped) };
 }
 
-/** Converts the checks of Artillery's expect plugin and of its older `match` option. */
-function expectOf({ expect, match }: Values, notes: Notes): Values {
-  const found: Values = {};
-  const headers: Values = {};
-  const json: Values = {};
-  for (const each of listOf(expect)) {
-    for (const [key, value] of Object.entries(isMap(each) ? each : {})) {
-      const statuses = listOf(value).map(numberOf);
-      if (key === "statusCode" && !statuses.includes(null))
-        found["status"] = Array.isArray(value) ? statuses : statuses[0];
-      else if (key === "headerEquals" && Array.isArray(value)) headers[String(value[0]).toLowerCase()] = value[1];
-      else if (key === "contentType" && String(value).includes("/")) headers["content-type"] = value;
-      else notes.add(`the check ${key} has no equivalent and was omitted`);
-    }
-  }
-  for (const each of listOf(match)) {
-    const { json: path, value } = isMap(each) ? each : {};
-    if (typeof path !== "string" || String(value).includes("{{"))
-      notes.add("match was omitted: a check can only compare a JSON path with a constant");
-    else json[jsonPath(path)] = value;
-  }
-  return { ...found, ...filled("headers", headers), ...filled("json", json) };
+function multipartOf(fields: Values, scope: Scope, at: Place): Values {
+  const entries = Object.entries(fields).map(([name, part]) => {
+    if (!isMap(part)) return [name, template(part, scope, at.below(name))];
+    const { fromFile, contentType, value } = part;
+    if (fromFile === undefined)
+      return [name, { value: template(value, scope, at.below(name)), ...(contentType ? { type: contentType } : {}) }];
+    if (hasTemplate(fromFile))
+      at.below(name, "fromFile").refuse(
+        "may use only config.variables, because the files of a plan must be known before the run",
+      );
+    return [name, { file: fromFile, type: contentType ?? mediaTypeOf(extname(String(fromFile))) }];
+  });
+  return Object.fromEntries(entries);
 }
 
-function captureOf(capture: unknown, notes: Notes): Values {
-  const found: Values = {};
-  for (const each of listOf(capture)) {
-    const { as, json, header, regexp, group } = isMap(each) ? each : {};
-    if (typeof as !== "string" || (json ?? header ?? regexp) === undefined)
-      notes.add(`the capture ${String(as)} was omitted: only json, header and regexp captures are supported`);
-    else
-      found[as] =
-        json !== undefined ? { json: jsonPath(String(json)) } : header !== undefined ? { header } : { regex: regexp };
-    if (group !== undefined && group !== 1) notes.add("group is ignored; the first group of the regexp is captured");
+function checksOf(written: unknown, { scope, settings, findings, isHook }: FlowContext, at: Place): Values {
+  const plugin = settings.expect;
+  const isEmpty = Object.keys(written ?? {}).length === 0;
+  if (isHook) {
+    if (!isEmpty) at.note("was left out, because Artillery checks no expectations in before and after");
+    // A plan's `defaults.failOn` does not apply to setup and teardown.
+    return { failOn: FAIL_ON };
   }
-  return found;
-}
-
-/** Rewrites array indexes in a JSON path, so that `$.items.0.id` becomes `$.items[0].id`. */
-function jsonPath(path: string): string {
-  return path.replace(/\.(\d+)(?=\.|\[|$)/g, "[$1]");
+  if (isEmpty && String(plugin?.["expectDefault200"]) !== "true") return {};
+  if (plugin === null) at.note("is checked but cannot fail the run, because config.plugins.expect is missing");
+  const { expect, capture } = new Expectations(isEmpty ? { statusCode: 200 } : written, scope, at);
+  if (Object.keys(expect).length === 0) return {};
+  findings.hasChecks = true;
+  const ends = plugin?.["reportFailuresAsErrors"] ? { failOn: [...FAIL_ON, "check"] } : {};
+  return { expect: at.gives(expect), capture, ...ends };
 }

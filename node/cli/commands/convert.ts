@@ -1,58 +1,74 @@
-// `loadswarm convert` converts an Artillery script to a plan.
+// `loadswarm convert` converts an Artillery file, a HAR file or curl commands to a plan.
 
-import { existsSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { basename, extname } from "node:path";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { printable } from "../../common/printable.ts";
-import type { IsOnlyInComments } from "../../common/text-encoding.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
-import { convertArtillery, isArtillery } from "../artillery/plan.ts";
+import { ARTILLERY_OPTIONS } from "../args/artillery-options.ts";
+import { isArtilleryText } from "../artillery/detect.ts";
+import { convertArtillery } from "../artillery/load.ts";
+import { convertCurl, convertCurlText, isCurlText } from "../convert/curl.ts";
+import { convertHar, isHarText } from "../convert/har.ts";
+import { plainName, planText } from "../convert/plan-text.ts";
+import type { Conversion } from "../convert/recorded.ts";
 import type { Invocation } from "../invocation.ts";
-import { readText } from "../plan-loading/plan-file.ts";
+import { readText, warn } from "../plan-loading/plan-file.ts";
+import { variablesOf } from "../source/source.ts";
 
-/** Writes the plan to stdout and the conversion notes to stderr. */
+/** A HAR file holds the responses too, so it may be far larger than its plan. V8's strings end at 512 MiB. */
+const MAX_HAR_BYTES = 256 * 1024 * 1024;
+const HINT = "Give an Artillery file in YAML or JSON, a HAR file, a file with a curl command, or - for stdin.";
+
+/** Writes the plan to stdout and the notes to stderr. */
 export async function command({ values, positionals, io }: Invocation<"convert">): Promise<number> {
   const [file] = positionals as [string];
-  const { value: script, problems } = readYaml(readScript(file, isOnlyInYamlComments));
-  const [problem] = problems;
-  if (problem !== undefined) {
-    const { line, column } = problem.position;
-    const hint = "Correct the script. It must be YAML or JSON; JavaScript scripts cannot be converted.";
-    throw new LoadswarmError(
-      "USAGE",
-      `${file} is not an Artillery script: the value at ${line}:${column} ${problem.message}`,
-      hint,
-    );
+  const isArguments = positionals.length > 1 || file === "curl";
+  const text = isArguments
+    ? ""
+    : isCurlText(file)
+      ? file
+      : readText(file, MAX_HAR_BYTES, HINT, file, isOnlyInYamlComments);
+  const isCurl = isArguments || isCurlText(text);
+  const isHar = !isCurl && (isHarText(text) || /\.har$/i.test(file));
+  if (!isHar && (values.host.length > 0 || values.static))
+    throw onlyFor(values.static ? "static" : "host", "a HAR file");
+  if (!isCurl && !isHar) {
+    checkArtillery(file, text);
+    io.stdout.write(planText(convertArtillery(file, text, values, variablesOf(values, io), io)));
+    return EXIT.pass;
   }
-  if (!isArtillery(script)) {
-    throw new LoadswarmError(
-      "USAGE",
-      `${file} is not an Artillery script`,
-      "A script must be YAML or JSON with `config` and `scenarios`. JavaScript scripts cannot be converted.",
-    );
-  }
-  const name =
-    file
-      .replace(/^.*\//, "")
-      .replace(/\.\w+$/, "")
-      .replace(/[^A-Za-z0-9._-]+/g, "-")
-      .slice(0, 64) || "converted";
-  const { text, notes } = convertArtillery(script, name, values.environment, (path) => {
-    const beside = resolve(dirname(file), path);
-    return existsSync(beside) ? readScript(beside) : null;
-  });
+  // The environment may also come from a variable, which is not meant for this file.
+  const given = ARTILLERY_OPTIONS.find(({ name }) => name !== "environment" && values[name] !== null);
+  if (given !== undefined) throw onlyFor(given.name, "an Artillery file");
+  const name = plainName(file === "-" ? "" : basename(file, extname(file)), "visit");
+  if (isHar) return print(convertHar(text, file, name, { hosts: values.host, keepsStatic: values.static }), io);
+  if (isArguments) return print(convertCurl([{ words: positionals, line: 1 }], null), io);
+  return print(convertCurlText(text, text === file ? "command" : file), io);
+}
+
+function onlyFor(option: string, kind: string): LoadswarmError {
+  return new LoadswarmError("USAGE", `--${option} is only for ${kind}`, "Leave the flag out.");
+}
+
+function checkArtillery(file: string, text: string): void {
+  if (Buffer.byteLength(text) > LIMITS.textBytes)
+    throw new LoadswarmError("PLAN_TOO_LARGE", `${file} is larger than ${LIMITS.textBytes} bytes`, HINT);
+  if (isArtilleryText(text)) return;
+  const [problem] = readYaml(text).problems;
+  const { line, column } = problem?.position ?? {};
+  const reason = problem === undefined ? "" : `: the value at ${line}:${column} ${problem.message}`;
+  const hint = `${HINT} An Artillery file has config and scenarios. JavaScript cannot be converted.`;
+  throw new LoadswarmError("USAGE", `${file} is not an Artillery script${reason}`, hint);
+}
+
+function print({ plan, notes }: Conversion, io: Invocation<"convert">["io"]): number {
+  const text = planText(plan);
   io.stdout.write(text);
-  for (const note of notes) io.stderr.write(`${printable(`${file}: ${note}`)}\n`);
-  const parsed = parsePlan(text);
+  for (const note of notes) warn(note, io);
+  const parsed = parsePlan(text, { env: { PASSWORD: "" } });
   if (parsed.ok) return EXIT.pass;
   io.stderr.write(`the plan needs to be corrected:\n${formatDiagnostics("plan", parsed.faults)}\n`);
   return EXIT.invalid;
-}
-
-function readScript(file: string, isOnlyInComments?: IsOnlyInComments): string {
-  const hint = "Give the path of an Artillery script in YAML or JSON, or - for stdin.";
-  return readText(file, LIMITS.textBytes, hint, file, isOnlyInComments);
 }

@@ -1,4 +1,4 @@
-// Tests how each part of an Artillery script is converted, and the notes for parts that have no equivalent.
+// Tests what the conversion of an Artillery file refuses and notes, and the plans that golden.test.ts cannot show.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -6,311 +6,161 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { parse } from "yaml";
-import { convertArtillery } from "../../../node/cli/artillery/plan.ts";
-import { parsePlan } from "../../../node/plan/parse.ts";
+import { loadSource } from "../../../node/cli/source/source.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
 
-type Values = Record<string, any>;
-const GET = { get: { url: "/" } };
+const folder = mkdtempSync(join(tmpdir(), "loadswarm-artillery-"));
+after(() => rmSync(folder, { recursive: true }));
 
-function convert(
-  config: Values,
-  flow: readonly unknown[] = [GET],
-  more: Values = {},
-  files: Values = {},
-  environment: string | null = null,
-) {
-  const script = {
-    config: { target: "http://h:1", phases: [{ duration: 10, arrivalRate: 2 }], ...config },
-    scenarios: [{ name: "a", flow }],
-    ...more,
-  };
-  const { plan, notes } = convertArtillery(script, "p", environment, (path) => files[path]);
-  const parsed = parsePlan(JSON.stringify(plan));
-  assert.ok(parsed.ok, JSON.stringify(parsed.ok || parsed.faults));
-  return { plan: plan as Values, notes, a: (plan["scenarios"] as Values)["a"] as Values };
+function write(name, text) {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
 }
 
-describe("phases", () => {
-  const rows: readonly (readonly [name: string, phases: readonly Values[], expected: Values])[] = [
+/** The config is on line 3, and the step on line 7. */
+function fileWith({ config = "timeout: 10", step = "get: { url: /b }" }) {
+  const lines = ["config:", "  target: http://127.0.0.1:1", `  ${config}`, "scenarios:", "  - flow:"];
+  return write("my test.yml", [...lines, "      - get: { url: /a }", `      - ${step}`].join("\n"));
+}
+
+async function convert(parts, flags = [], env = {}) {
+  const { code, out, err } = await runCli(["convert", fileWith(parts), ...flags], new FakeIo(env));
+  const plan = parse(out);
+  return { code, err, plan, scenario: Object.values(plan?.scenarios ?? {})[0] };
+}
+
+describe("what cannot keep its meaning is refused with its line", () => {
+  for (const [parts, expected] of [
+    [{ config: "processor: ./hooks.js" }, /:3:3 config\.processor: .*k6 script/],
+    [{ config: "plugins: { fake-data: {} }" }, /:3:14 .*k6 script/],
+    [{ config: "phases: [{ duration: soon, arrivalRate: 1 }]" }, /:3:14 .*duration: must be seconds/],
+    [{ config: "phases: [{ duration: 1, arrivalCount: '{{ $env.N }}' }]" }, /:3:\d+ .*give -e N=VALUE/],
+    [{ config: "payload: { path: none.csv, fields: [a] }" }, /:3:14 .*cannot read none\.csv/],
+    [{ step: "function: sign" }, /:7:9 .*k6 script/],
+    [{ step: "get: { url: /, afterResponse: log }" }, /:7:24 .*k6 script/],
+    [{ step: "{ loop: [{ get: { url: / } }], whileTrue: more }" }, /:7:\d+ .*whileTrue: .*k6 script/],
+    [{ step: "get: { url: '/{{ $randEmail() }}' }" }, /:7:16 .*\$randEmail\(\)/],
+    [{ step: "get: { url: /, capture: { xpath: /a, as: a } }" }, /:7:24 .*xpath/],
+    [{ step: "get: { url: /, ifTrue: 'max(1, 2) > 1' }" }, /:7:24 .*ifTrue: has no equivalent/],
+    [{ step: "get: { url: relative }" }, /:7:16 .*must begin with \//],
+    [{ step: "emit: { channel: a }" }, /:7:9 .*is not a step/],
+    // The plan's own validation finds this one.
     [
-      "a single rate becomes a constant arrival rate",
-      [{ duration: "2 min", arrivalRate: 5 }],
-      { executor: "constant-arrival-rate", rate: 5, duration: "2m" },
+      { step: "{ loop: [{ get: { url: /, capture: { regexp: '(', as: a } } }], count: 2 }" },
+      /:7:35 .*loop\[0\]\.get\.capture/,
     ],
-    [
-      "an arrival count becomes a constant arrival rate",
-      [{ duration: 60, arrivalCount: 30 }],
-      { executor: "constant-arrival-rate", rate: 0.5, duration: "60s" },
-    ],
-    [
-      "ramps, jumps and pauses become stages",
-      [
-        { duration: 5, arrivalRate: 1, rampTo: 3 },
-        { duration: 5, arrivalRate: 3 },
-        { pause: 2 },
-        { duration: 5, arrivalRate: 9, maxVusers: 40 },
-      ],
-      {
-        executor: "ramping-arrival-rate",
-        stages: [
-          [0, 1],
-          [5, 3],
-          [5, 3],
-          [0, 0],
-          [2, 0],
-          [0, 9],
-          [5, 9],
-        ].map(([seconds, target]) => ({ duration: `${seconds}s`, target })),
-        maxVUs: 40,
-      },
-    ],
-  ];
-  for (const [name, phases, expected] of rows) {
-    it(name, () => {
-      const { flow: _, http: __, ...executor } = convert({ phases }).a;
-      assert.deepEqual(executor, expected);
+  ]) {
+    it(parts.config ?? parts.step, async () => {
+      const { code, err, plan } = await convert(parts);
+      assert.deepEqual([code, plan], [104, null]);
+      assert.match(err, expected);
     });
   }
 });
 
-describe("a request", () => {
-  const rows: readonly (readonly [name: string, written: Values, step: Values, notes?: RegExp])[] = [
-    ["gets the target's path as a prefix", { get: "/a" }, { get: "/v1/a" }],
-    ["keeps an absolute URL", { get: { url: "http://h:1/b" } }, { get: "http://h:1/b" }],
-    [
-      "gets its qs appended to the URL",
-      { get: { url: "/a?b=1", qs: { "c d": "{{ vu }}" } } },
-      { get: "/v1/a?b=1&c%20d={{ vu }}" },
-    ],
-    [
-      "gets headers for its auth and cookies",
-      { get: { url: "/", auth: { user: "a", pass: "b" }, cookie: { c: 1 } } },
-      { get: "/v1/", headers: { cookie: "c=1", authorization: "Basic YTpi" } },
-    ],
-    [
-      "keeps its checks and captures",
-      {
-        post: {
-          url: "/",
-          json: { a: 1 },
-          expect: [{ statusCode: [200, 201] }, { headerEquals: ["x", "y"] }],
-          match: { json: "$.a", value: 1 },
-          capture: [
-            { json: "$.id", as: "id" },
-            { regexp: "a(b)", as: "b" },
-          ],
-        },
-      },
-      {
-        post: "/v1/",
-        json: { a: 1 },
-        expect: { status: [200, 201], headers: { x: "y" }, json: { "$.a": 1 } },
-        capture: { id: { json: "$.id" }, b: { regex: "a(b)" } },
-      },
-    ],
-    [
-      "gets notes for unsupported options",
-      { get: { url: "/", expect: { hasProperty: "x" }, beforeRequest: "f" } },
-      { get: "/v1/" },
-      /get: beforeRequest has .*\n.*: the check hasProperty has no equivalent/,
-    ],
-    [
-      "has Artillery's built-in variables replaced",
-      { get: "/{{ $uuid }}/{{{ $randomNumber(1, 9) }}}" },
-      { get: "/v1/{{ run }}-{{ iterationInTest }}/{{ from1to9 }}" },
-      /unique for each user/,
-    ],
-  ];
-  for (const [name, written, step, expectedText = /^$/] of rows) {
-    it(name, () => {
-      const { a, notes } = convert({ target: "http://h:1/v1/" }, [written]);
-      assert.deepEqual(a["flow"], [step]);
-      assert.match(notes.join("\n"), expectedText);
+describe("what differs is noted with its line", () => {
+  for (const [parts, expected] of [
+    [{ config: "phases: [{ duration: 9, arrivalRate: 1, mode: poisson }]" }, /:3:12 .*even intervals/],
+    [{ config: "environments: { load: {} }" }, /:3:3 .*--environment: load/],
+    [{ config: "plugins: { ensure: { thresholds: [{ apdex: 1 }] } }" }, /:3:\d+ .*is not checked.*apdex/],
+    [{ config: "plugins: { ensure: { conditions: [{ expression: a < 1 or b < 1 }] } }" }, /:3:\d+ .*is not checked/],
+    [{ config: "defaults: { headers: { Connection: close } }" }, /:3:26 .*sets this header itself/],
+    [{ config: "unheardOf: 1" }, /:3:3 config\.unheardOf: has no effect/],
+    [{ step: "log: hello" }, /:7:9 .*prints nothing/],
+    [{ step: "think: 0.5" }, /:7:9 .*fraction/],
+    [{ step: "loop: [{ get: { url: / } }]" }, /:7:9 .*never ends/],
+    [{ step: "get: { url: '/{{ typo }}' }" }, /:7:16 .*nothing defines \{\{ typo \}\}/],
+    [{ step: "{ get: { url: / }, capture: { json: $.a, as: a } }" }, /:7:28 .*belongs under get/],
+  ]) {
+    it(parts.config ?? parts.step, async () => {
+      const { code, err } = await convert(parts);
+      assert.equal(code, 0, err);
+      assert.match(err, expected);
     });
   }
+
+  it("and a file that keeps its meaning has no note", async () => assert.equal((await convert({})).err, ""));
 });
 
-describe("a flow", () => {
-  it("has its loops unrolled and keeps its pauses", () => {
-    const { a, notes } = convert({}, [
-      { log: "x" },
-      { think: "0.5s" },
-      { loop: [GET, { think: 1 }], count: 2 },
-      { function: "f" },
-    ]);
-    assert.deepEqual(a["flow"], [{ think: "0.5s" }, { get: "/" }, { think: "1s" }, { get: "/" }, { think: "1s" }]);
-    assert.deepEqual(notes, ["scenarios[0].flow[3]: function f has no equivalent and was omitted"]);
+describe("the plan", () => {
+  it("has a stage for each phase, and a jump where the rate changes", async () => {
+    const phases = "[{ duration: 2 min, arrivalRate: 1, rampTo: 3, maxVusers: 9 }, { pause: 2 }]";
+    const { startRate, stages, maxVUs } = (await convert({ config: `phases: ${phases}` })).scenario;
+    const pairs = stages.map(({ duration, target }) => `${duration} ${target}`);
+    assert.deepEqual([startRate, pairs, maxVUs], [1, ["2m 3", "0s 0", "2s 0"], 9]);
   });
 
-  it("that is a single loop has its rate multiplied by the loop count", () => {
-    const { a, notes } = convert({}, [{ loop: [GET], count: 100 }]);
-    assert.deepEqual([a["rate"], a["flow"]], [200, [{ get: "/" }]]);
-    assert.match(notes[0]!, /each user repeated this flow 100 times/);
+  it("waits as long as its last user can take", async () => {
+    const parts = { config: "phases: [{ duration: 9, arrivalRate: 1 }]", step: "{ loop: [{ think: 59 }], count: 10 }" };
+    assert.equal((await convert(parts)).scenario.gracefulStop, "10m");
   });
 
-  it("gets a share of the rate by weight, and is omitted if it is not HTTP", () => {
-    const scenarios = [{ name: "a b", weight: 3, flow: [GET] }, { flow: [GET] }, { engine: "ws", flow: [] }];
-    const { plan, notes } = convert({}, [], { scenarios });
-    assert.deepEqual(
-      Object.entries(plan["scenarios"]).map(([name, each]) => [name, (each as Values)["rate"]]),
-      [
-        ["a-b", 1.2],
-        ["scenario-2", 0.4],
-      ],
-    );
-    assert.deepEqual(notes, ["scenarios[2]: uses the ws engine and was omitted, along with its share of the users"]);
+  it("has the jitter of a pause", async () => {
+    const thinkOf = async (jitter) =>
+      (await convert({ step: `{ think: 2, jitter: ${jitter} }` })).scenario.flow[1].think;
+    assert.deepEqual(await thinkOf(100), { min: "1900ms", max: "2100ms" });
+    assert.deepEqual(await thinkOf("50%"), { min: "1s", max: "3s" });
   });
 
-  it("repeats a loop up to the step limit and fills in the loop variables", () => {
-    const urls = (loop: Values) =>
-      convert({}, [GET, { loop: [{ get: "/{{ $loopCount }}/{{ $loopElement }}" }], ...loop }])
-        .a["flow"].slice(1)
-        .map(({ get }: Values) => get);
-    assert.deepEqual(
-      [urls({ count: "3-4" }), urls({ over: ["x", "y"] })],
-      [
-        ["/3/3", "/4/4"],
-        ["/1/x", "/2/y"],
-      ],
-    );
-    const { a, notes } = convert({}, [GET, { loop: [GET], count: 500 }]);
-    assert.deepEqual([a["flow"].length, notes], [501, []]);
+  it("starts parallel steps together, each with the steps that belong to it", async () => {
+    const step = "parallel: [{ get: { url: /x } }, { get: { url: /y, match: { json: $.a, value: 1 } } }]";
+    const [first, second] = (await convert({ step })).scenario.flow[1].parallel;
+    assert.deepEqual([first, second.flow[0].get, second.flow.length], [{ get: "/x" }, "/y", 2]);
   });
 
-  it("shortens loops until the whole plan is within the limits, and says how many rounds were kept", () => {
-    const loop = (request: Values) => ({ loop: [request], count: 1_000_000 });
-    const named = { get: { url: "/", name: "same" } };
-    const scenarios = ["a", "b"].map((name) => ({ name, flow: [loop(named), loop(named)] }));
-    const many = convert({}, [], { scenarios });
-    assert.equal(many.a["flow"].length, 2500);
-    assert.match(many.notes.join(), /only 1250 of the 1000000 loop rounds fit/);
-    const large = convert({}, [GET, { loop: [{ post: { url: "/", body: "x".repeat(20_000) } }], count: 100 }]);
-    assert.match(large.notes.join(), /only 5\d of the 100 loop rounds fit/);
+  it("keeps environment variables out of its text, and lists other origins as targets", async () => {
+    const step = "get: { url: 'http://127.0.0.2:1/', headers: { key: '{{ $env.KEY }}' } }";
+    const { plan, scenario } = await convert({ step }, [], { KEY: "private" });
+    assert.deepEqual(scenario.flow[1].headers, { key: "{{ env.KEY }}" });
+    assert.deepEqual(plan.target, ["http://127.0.0.1:1", "http://127.0.0.2:1"]);
   });
 
-  it("keeps sending the cookies that earlier requests set", () => {
-    const { a } = convert({ defaults: { cookie: { a: 1 } } }, [GET, { get: { url: "/", cookie: { b: 2 } } }, GET]);
-    assert.deepEqual(
-      a["flow"].map(({ headers }: Values) => headers["cookie"]),
-      ["a=1", "a=1; b=2", "a=1; b=2"],
-    );
-  });
-
-  it("keeps the jitter of its pauses and gets unique request names", () => {
-    const named = { get: { url: "/", name: "x" } };
-    const { a } = convert({}, [named, { think: 2, jitter: "50%" }, named]);
-    assert.deepEqual(a["flow"], [
-      { get: "/", name: "x" },
-      { think: { min: "1000ms", max: "3000ms" } },
-      { get: "/", name: "x #2" },
-    ]);
-  });
-});
-
-describe("the configuration", () => {
-  it("uses an environment only if it is chosen", () => {
-    const environments = { load: { phases: [{ duration: 1, arrivalRate: 9 }] } };
-    assert.equal(convert({ environments }, [GET], {}, {}, "load").a["rate"], 9);
-    assert.deepEqual(convert({ environments }).notes, [
-      "config.environments: no environment was applied; choose one with --environment: load",
-    ]);
-    assert.throws(() => convert({ environments }, [GET], {}, {}, "laod"), /has no environment called laod/);
-  });
-
-  it("is merged with its environment item by item", () => {
-    const environments = { load: { phases: [{ arrivalRate: 9 }], defaults: { headers: { B: 2 } } } };
-    const { a } = convert({ environments, defaults: { headers: { a: 1 } } }, [GET], {}, {}, "load");
-    assert.deepEqual([a["rate"], a["duration"], a["flow"][0].headers], [9, "10s", { a: 1, b: 2 }]);
-  });
-
-  it("leaves environment variables for envsubst", () => {
-    const { plan, notes } = convert({ variables: { key: "{{ $processEnvironment.KEY }}" } }, [
-      { get: "/{{ $env.ID }}" },
-    ]);
-    assert.deepEqual([plan["data"].key.rows, plan["scenarios"].a.flow], [[["${KEY}"]], [{ get: "/${ID}" }]]);
-    assert.deepEqual(notes, [
-      "substitute the environment variables before running the plan: envsubst '$KEY $ID' < PLAN | loadswarm run -",
-    ]);
-  });
-
-  it("gets a checks threshold if it uses the expect plugin", () => {
-    const { plan } = convert({ plugins: { expect: {} } }, [{ get: { url: "/", expect: { statusCode: 200 } } }]);
-    assert.deepEqual(plan["thresholds"], { checks: ["rate>=1"] });
-  });
-
-  it("has its ensure conditions converted to thresholds", () => {
-    const ensure = {
-      p95: 200,
-      maxErrorRate: 1,
-      thresholds: [{ "http.response_time.p999": 9 }],
-      conditions: [{ expression: "http.request_rate > 10 and http.response_time.median <= 3" }],
-    };
-    assert.deepEqual(convert({ plugins: { ensure } }).plan["thresholds"], {
-      http_req_failed: ["rate<=0.01"],
-      http_req_duration: ["p(99.9)<9", "med<=3", "p(95)<200"],
-      http_reqs: ["rate>10"],
+  it("has thresholds for the time to the first byte and for failed users", async () => {
+    const ensure = "{ p95: 200, maxErrorRate: 1, thresholds: [{ http.response_time.p999: 9 }, { vusers.failed: 3 }] }";
+    const config = `phases: [{ duration: 10, arrivalRate: 1 }]\n  plugins: { ensure: ${ensure} }`;
+    assert.deepEqual((await convert({ config })).plan.thresholds, {
+      http_req_waiting: ["p(99.9)<9", "p(95)<200"],
+      iteration_failed: ["rate<0.25", "rate<=0.01"],
     });
   });
 
-  it("has its payloads read in any dialect, by position unless the header names the fields", () => {
-    const dataOf = (text: string, more: Values = {}) =>
-      convert({ payload: { path: "a.csv", fields: ["u", "v"], ...more } }, [GET], {}, { "a.csv": text }).plan["data"]
-        .file;
-    const inlined = { fields: ["u", "v"], rows: [["1,5", "2"]] };
-    assert.deepEqual(dataOf("u;v\r\n1,5;2\r\n", { delimiter: ";", skipHeader: true }), { csv: "a.csv" });
-    assert.deepEqual(dataOf("1,5|2\r|\r", { delimiter: "|" }), inlined);
-    assert.deepEqual(dataOf("sep=;\n1,5; 2\n"), inlined);
-    assert.deepEqual(dataOf("Price\tCount\n1,5\t2\n", { skipHeader: true }), inlined);
-  });
-
-  it("has its data converted, with CSV files inlined if they lack a header", () => {
-    const files = { "a.csv": "u,v\n1,2\n", "b.csv": '3,"4,5"\n5,6\n   \n' };
-    const payload = [
-      { path: "a.csv", fields: ["u", "v"] },
-      { path: "b.csv", fields: ["x", "y"] },
-    ];
-    assert.deepEqual(convert({ payload, variables: { w: ["a", "b"] } }, [GET], {}, files).plan["data"], {
-      w: { fields: ["w"], rows: [["a"], ["b"]] },
-      file: { csv: "a.csv" },
-      file2: {
-        fields: ["x", "y"],
-        rows: [
-          ["3", "4,5"],
-          ["5", "6"],
-        ],
-      },
-    });
+  it("takes --overrides, whose lists replace those of the file", async () => {
+    const config = "phases: [{ pause: 1 }, { pause: 1 }]";
+    const flags = ["--overrides", '{"config":{"phases":[{"duration":5,"arrivalRate":7}]}}'];
+    const { rate, duration } = (await convert({ config }, flags)).scenario;
+    assert.deepEqual([rate, duration], [7, "5s"]);
   });
 });
 
-describe("loadswarm convert", () => {
-  const folder = mkdtempSync(join(tmpdir(), "loadswarm-convert-"));
-  after(() => rmSync(folder, { recursive: true }));
-  const run = (text: string) => {
-    writeFileSync(join(folder, "my test.yml"), text);
-    return runCli(["convert", join(folder, "my test.yml")], new FakeIo());
-  };
-
-  it("prints a valid plan to stdout and the notes to stderr", async () => {
-    const { code, out, err } = await run(
-      "config: { target: 'http://h', processor: x.js }\nscenarios: [ { flow: [ { get: / } ] } ]\n",
-    );
-    assert.deepEqual([code, parse(out).name, parsePlan(out).ok], [0, "my-test", true]);
-    assert.match(err, /config\.processor: has no equivalent/);
+describe("a command that takes an Artillery file", () => {
+  it("runs a payload without a header that is too large for a plan, which convert refuses", async () => {
+    write("many.csv", Array.from({ length: 150_000 }, (_, i) => `user${i},${i}\n`).join(""));
+    const parts = { config: "payload: { path: many.csv, fields: [a, b] }", step: "get: { url: '/{{ a }}/{{ b }}' }" };
+    const { plan, files } = await loadSource(fileWith(parts), {}, new FakeIo());
+    assert.equal(plan.data.payload.rowCount, 150_000);
+    assert.ok(files.includes(join(folder, "many.csv")));
+    assert.match((await convert(parts)).err, /:3:3 .*skipHeader: true/);
   });
 
-  it("reports the errors of a converted plan that is invalid", async () => {
-    const { code, err } = await run(
-      "config: { target: 'http://h' }\nscenarios: [ { flow: [ { get: '/{{ a.b }}' } ] } ]\n",
-    );
-    assert.equal(code, 104);
-    assert.match(err, /the plan needs to be corrected:\n.*flow\[0\]\.get/s);
+  it("names the config file and the environment in which a mistake stands", async () => {
+    const shared = write("shared.yml", "config:\n  environments:\n    ci:\n      processor: a.js\n");
+    const { err } = await runCli(["validate", fileWith({}), "--artillery-config", shared, "--environment", "ci"]);
+    assert.match(err, /shared\.yml:4:7 config\.processor/);
   });
 
-  it("rejects a file that is not an Artillery script", async () => {
-    const { code, err } = await run("name: x\n");
-    assert.equal(code, 104);
-    assert.match(err, /is not an Artillery script/);
+  it("has a hint for Artillery's --config, an unknown environment and a missing target", async () => {
+    const errorOf = async (...args) => (await runCli(["validate", ...args])).err;
+    assert.match(
+      await errorOf(fileWith({}), "--config", write("c.yml", "config: { timeout: 1 }")),
+      /--artillery-config/,
+    );
+    assert.match(await errorOf(fileWith({ config: "environments: { ci: {} }" }), "-e", "cj"), /Choose one of: ci/);
+    assert.match(await errorOf(write("s.yml", "scenarios: [{ flow: [{ get: { url: / } }] }]")), /give --target URL/);
+  });
+
+  it("refuses Artillery's options for a plan, and convert refuses the plan", async () => {
+    const plan = join(import.meta.dirname, "../../../examples/baseline.yaml");
+    assert.match((await runCli(["validate", plan, "--environment", "ci"])).err, /only for an Artillery file/);
+    assert.match((await runCli(["convert", plan])).err, /is not an Artillery script/);
   });
 });

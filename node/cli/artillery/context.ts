@@ -1,0 +1,48 @@
+// Defines what the steps of an Artillery flow need to know about the file's `config`, and what they report back.
+
+import type { Place } from "./notes.ts";
+import type { Scope } from "./scope.ts";
+import type { Environment } from "./templates.ts";
+import type { Values } from "./values.ts";
+
+/** A part of `config`, with its place. */
+export interface Section {
+  readonly values: Values;
+  readonly at: Place;
+}
+
+export interface Settings {
+  readonly env: Environment;
+  readonly target: string;
+  readonly timeoutMs: number;
+  /** These default headers are converted already, and stand in the plan's `defaults`. */
+  readonly sharedHeaders: Values;
+  /** These default headers use variables, so each step gets its own copy. */
+  readonly headers: Section;
+  readonly cookies: Section;
+  /** These are the values of `config.variables` as they are written. */
+  readonly variables: Values;
+  readonly jitter: unknown;
+  readonly isCaptureStrict: boolean;
+  /** The options of the expect plugin, or null if the file does not load it. */
+  readonly expect: Values | null;
+  /** The thresholds name these endpoints, so their requests get a tag. */
+  readonly endpoints: ReadonlySet<string>;
+  readonly ws: Section;
+}
+
+export interface Findings {
+  /** These are the origins of absolute URLs, which a plan must list as targets. */
+  readonly origins: Set<string>;
+  readonly stepNames: Map<string, number>;
+  readonly endpoints: Set<string>;
+  hasChecks: boolean;
+}
+
+export interface FlowContext {
+  readonly settings: Settings;
+  readonly findings: Findings;
+  readonly scope: Scope;
+  /** True in `before` and `after`, where Artillery checks no expectations. */
+  readonly isHook: boolean;
+}

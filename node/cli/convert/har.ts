@@ -1,0 +1,221 @@
+// Converts a HAR file, as the developer tools of browsers and proxies write it, to a plan that repeats the visit.
+
+import { isIP } from "node:net";
+import * as v from "valibot";
+import { filled, literal } from "./plan-text.ts";
+import {
+  type Conversion,
+  type Recorded,
+  type Values,
+  credentialNotes,
+  isPlanMethod,
+  planOf,
+  refusal,
+  stepOf,
+  takeSharedHeaders,
+} from "./recorded.ts";
+
+/** A shorter gap between requests is the browser's own work, not a pause of its user. */
+const MIN_THINK_MS = 100;
+/** A note lists this many of the entries that it is about. */
+const MAX_LISTED = 5;
+const STATIC_TYPE = /^(?:image|font|audio|video)\b|^(?:stylesheet|script|media|manifest)$|css|javascript|font-|wasm/;
+const STATIC_PATH = /\.(?:avif|css|gif|ico|jpe?g|m?js|map|mp[34]|otf|png|svg|ttf|web[mp]|woff2?)$/i;
+const HINT = "Save the requests in the network panel of a browser's developer tools as a HAR file.";
+
+const pairs = v.nullish(
+  v.array(v.object({ name: v.string(), value: v.nullish(v.string(), ""), fileName: v.nullish(v.string()) })),
+  [],
+);
+const ENTRY = v.object({
+  startedDateTime: v.pipe(v.string(), v.transform(Date.parse), v.number("expected a date and time")),
+  time: v.nullish(v.number(), 0),
+  _resourceType: v.nullish(v.string(), ""),
+  _fromCache: v.optional(v.unknown()),
+  request: v.object({
+    method: v.string(),
+    url: v.string(),
+    httpVersion: v.nullish(v.string(), ""),
+    headers: pairs,
+    cookies: pairs,
+    bodySize: v.nullish(v.number(), 0),
+    postData: v.nullish(
+      v.object({
+        mimeType: v.nullish(v.string(), ""),
+        text: v.nullish(v.string()),
+        encoding: v.nullish(v.string()),
+        params: pairs,
+      }),
+    ),
+  }),
+  response: v.object({
+    status: v.number(),
+    headers: pairs,
+    cookies: pairs,
+    content: v.nullish(v.object({ mimeType: v.nullish(v.string(), "") }), {}),
+  }),
+});
+const HAR = v.object({ log: v.object({ entries: v.array(ENTRY) }) });
+
+/** `number` counts the entries in the order of the file, from 1. */
+type Entry = v.InferOutput<typeof ENTRY> & { readonly number: number; readonly url: URL | null };
+
+export interface HarOptions {
+  /** If empty, the hosts are those of the first page's site. */
+  readonly hosts: readonly string[];
+  readonly keepsStatic: boolean;
+}
+
+export function isHarText(text: string): boolean {
+  return /^\s*\{\s*"log"\s*:/.test(text);
+}
+
+export function convertHar(text: string, file: string, name: string, options: HarOptions): Conversion {
+  const all = entriesOf(text, file);
+  const reasonOf = reasonsFor(all, options);
+  const byReason = Map.groupBy(all, reasonOf);
+  const kept = byReason.get(null) ?? [];
+  const notes = [...byReason].flatMap(([reason, left]) =>
+    reason === null ? [] : `left out ${listed(left)}: ${reason}`,
+  );
+  if (kept.length === 0) throw refusal([`${file} has no request to convert`, ...notes].join("; "), HINT);
+  const jar = new Map<string, string | null>();
+  const requests = kept.map((entry) => requestOf(entry, jar, notes));
+  const origins = [...new Set(requests.map(({ url }) => url.origin))];
+  const steps = requests.map((request) => stepOf(request, origins[0]!));
+  const usesHttp2 = kept.some(({ request }) => /^(?:h|http\/)[23]/i.test(request.httpVersion));
+  const http = { cookies: true, pool: "per-iteration", ...(usesHttp2 ? { version: "auto" } : {}) };
+  const defaults = { ...filled("headers", takeSharedHeaders(steps)), http };
+  const plan = planOf(name, origins, { defaults }, flowOf(kept, steps));
+  return { plan, notes: [...notes, ...credentialNotes(requests)].map((note) => `${file}: ${note}`) };
+}
+
+function entriesOf(text: string, file: string): Entry[] {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    // The message of V8 may quote the text, which holds credentials.
+    const place = /line \d+ column \d+/.exec((error as Error).message)?.[0];
+    throw refusal(`${file} is not valid JSON${place === undefined ? "" : ` at ${place}`}`, HINT);
+  }
+  const parsed = v.safeParse(HAR, value, { abortEarly: true });
+  if (!parsed.success)
+    throw refusal(`${file} is not a HAR file: ${v.getDotPath(parsed.issues[0]) ?? "log"} is missing or invalid`, HINT);
+  return parsed.output.log.entries
+    .map((entry, i) => ({ ...entry, number: i + 1, url: URL.parse(entry.request.url) }))
+    .sort((a, b) => a.startedDateTime - b.startedDateTime);
+}
+
+function listed(entries: readonly Entry[]): string {
+  const numbers = entries.slice(0, MAX_LISTED).map(({ number }) => number);
+  const more = entries.length > MAX_LISTED ? ` and ${entries.length - MAX_LISTED} more` : "";
+  return `${entries.length === 1 ? "entry" : "entries"} ${numbers.join(", ")}${more}`;
+}
+
+/** Returns the function that says why an entry is left out, or null if it is kept. */
+function reasonsFor(entries: readonly Entry[], { hosts, keepsStatic }: HarOptions): (entry: Entry) => string | null {
+  const web = entries.filter(({ url }) => /^https?:$/.test(url?.protocol ?? ""));
+  const page = web.find(({ response }) => response.content.mimeType.includes("html")) ?? web[0];
+  const site = siteOf(page?.url?.hostname ?? "");
+  const isOwn = ({ host, hostname }: URL): boolean =>
+    hosts.length > 0 ? hosts.includes(host) || hosts.includes(hostname) : `.${hostname}`.endsWith(`.${site}`);
+  return ({ url, request, response, _resourceType: type, _fromCache: isCached }) => {
+    if (response.status === 101 || /^wss?:$/.test(url?.protocol ?? ""))
+      return "WebSocket connections are not converted";
+    if (url === null || !/^https?:$/.test(url.protocol)) return "the URL is not an HTTP URL";
+    if (!isOwn(url)) return `${url.host} is another site, which may not be yours to load (--host chooses the hosts)`;
+    if (!isPlanMethod(request.method)) return `a plan cannot send the method ${request.method}`;
+    if (isCached) return "the browser took the response from its cache";
+    if (response.status <= 0) return "the request was blocked or got no response";
+    if (response.content.mimeType.startsWith("text/event-stream")) return "event streams are not converted";
+    const isStatic =
+      STATIC_TYPE.test(type) || STATIC_TYPE.test(response.content.mimeType) || STATIC_PATH.test(url.pathname);
+    return isStatic && request.method === "GET" && !keepsStatic
+      ? "images, fonts, styles and scripts are static (--static keeps them)"
+      : null;
+  };
+}
+
+/** Drops the first label of a name, unless the rest may be a public suffix such as `co.uk`. */
+function siteOf(hostname: string): string {
+  const parent = hostname.split(".").slice(1);
+  return isIP(hostname) === 0 && parent.length >= 2 && (parent[0]!.length > 3 || hostname.startsWith("www."))
+    ? parent.join(".")
+    : hostname;
+}
+
+/**
+ * `jar` maps a cookie to the value that the plan has stored, or to null if the target has set it. The plan's own jar
+ * then has a fresh value, which the recorded one must not replace.
+ */
+function requestOf(entry: Entry, jar: Map<string, string | null>, notes: string[]): Recorded {
+  const { request, response } = entry;
+  const url = entry.url!;
+  const valuesOf = (headers: typeof request.headers, wanted: string): string[] =>
+    headers.flatMap(({ name, value }) => (name.toLowerCase() === wanted ? value.split("\n") : []));
+  const inHeaders = valuesOf(request.headers, "cookie").flatMap((line) => line.split(";"));
+  const sent = inHeaders.length > 0 ? inHeaders : request.cookies.map(({ name, value }) => `${name}=${value}`);
+  const cookies: Values = {};
+  for (const [, name, value] of sent.map((pair) => /^\s*([^=]+)=(.*)$/.exec(pair) ?? [])) {
+    if (name === undefined || jar.get(name) === null || jar.get(`${url.hostname} ${name}`) === value) continue;
+    jar.set(`${url.hostname} ${name}`, value!);
+    cookies[name] = literal(value!);
+  }
+  const set = valuesOf(response.headers, "set-cookie").map((line) => line.split("=")[0]!.trim());
+  for (const name of [...set, ...response.cookies.map((cookie) => cookie.name)]) jar.set(name, null);
+  const body = bodyOf(entry, notes);
+  const headers = request.headers.map(({ name, value }) => [name.toLowerCase(), value] as const);
+  const type = request.postData?.mimeType ?? "";
+  if (type !== "" && !headers.some(([name]) => name === "content-type")) headers.push(["content-type", type]);
+  return {
+    method: request.method,
+    url,
+    headers: headers.filter(([name]) => name !== "cookie" && !(name === "content-type" && "multipart" in body)),
+    // The recorded response may have come from a cache that was validated, which a new user does not have.
+    keys: {
+      ...filled("cookies", cookies),
+      ...body,
+      expect: { status: response.status === 304 ? [200, 304] : response.status },
+    },
+  };
+}
+
+function bodyOf(entry: Entry, notes: string[]): Values {
+  const { postData, bodySize } = entry.request;
+  const { text, encoding, mimeType = "", params = [] } = postData ?? {};
+  const lacksFile =
+    params.some(({ fileName }) => fileName) || /; filename="[^"]+"\r\n(?:.+\r\n)*\r\n\r\n--/.test(text ?? "");
+  if (lacksFile || (!text && params.length === 0 && bodySize > 0))
+    notes.push(`${listed([entry])} may lack its body or an uploaded file; give the step bodyFile or multipart`);
+  if (text) return { body: encoding === "base64" ? { base64: text } : literal(text) };
+  if (params.length === 0) return {};
+  if (!mimeType.startsWith("multipart/"))
+    return { body: new URLSearchParams(params.map(({ name, value }) => [name, value] as [string, string])).toString() };
+  const parts = params.map(({ name, value, fileName }) => [
+    name,
+    fileName ? { value: literal(value), filename: literal(fileName) } : literal(value),
+  ]);
+  return { multipart: Object.fromEntries(parts) };
+}
+
+/** Requests that were all in flight together become `parallel`, and the time without any request becomes `think`. */
+function flowOf(entries: readonly Entry[], steps: readonly Values[]): Values[] {
+  const groups: { steps: Values[]; thinkMs: number }[] = [];
+  let [firstEndMs, lastEndMs] = [-Infinity, entries[0]!.startedDateTime];
+  for (const [i, { startedDateTime: startMs, time, response }] of entries.entries()) {
+    if (startMs >= firstEndMs) {
+      groups.push({ steps: [], thinkMs: startMs - lastEndMs });
+      firstEndMs = Infinity;
+    }
+    groups.at(-1)!.steps.push(steps[i]!);
+    // The request that follows a redirect may be recorded as starting a moment before that has ended.
+    const isRedirect = response.status >= 300 && response.status < 400 && response.status !== 304;
+    firstEndMs = Math.min(firstEndMs, isRedirect ? startMs : startMs + Math.floor(time));
+    lastEndMs = Math.max(lastEndMs, startMs + time);
+  }
+  return groups.flatMap(({ steps: together, thinkMs }) => [
+    ...(thinkMs < MIN_THINK_MS ? [] : [{ think: `${Math.round(thinkMs / 100) / 10}s` }]),
+    together.length === 1 ? together[0]! : { parallel: together },
+  ]);
+}

@@ -1,0 +1,38 @@
+// Writes the names, the templates and the YAML of a converted plan.
+
+import { Document, Scalar, isCollection, isPair, visit } from "yaml";
+import { printableLines } from "../../common/printable.ts";
+
+/** A list of scalars is written on one line if it has at most this many characters. */
+const MAX_LINE_CHARS = 80;
+
+/** Returns a name that a plan or a scenario may have. */
+export function plainName(wanted: string, fallback: string): string {
+  const words = wanted.match(/[A-Za-z0-9._]+/g) ?? [];
+  return words.join("-").slice(0, 64) || fallback;
+}
+
+/** Returns the template that gives a text. A brace just before a placeholder would be read as a part of it. */
+export function literal(text: string, isBeforePlaceholder = false): string {
+  return text.replace(isBeforePlaceholder ? /\{\{|\{$/g : /\{\{/g, (braces) => `{{ '${braces}' }}`);
+}
+
+/** Returns `{ key: value }`, or nothing if the map or list is empty, because a plan refuses most empty ones. */
+export function filled(key: string, value: object): Record<string, unknown> {
+  return Object.keys(value).length === 0 ? {} : { [key]: value };
+}
+
+/** Strings with control characters get double quotes, because YAML reads escapes only there. */
+export function planText(plan: unknown): string {
+  const document = new Document(plan, { aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar(_key, node) {
+      if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;
+    },
+    Seq(_key, node) {
+      const isFlat = node.items.every((item) => !isCollection(item) && !isPair(item));
+      if (isFlat && JSON.stringify(node).length <= MAX_LINE_CHARS) node.flow = true;
+    },
+  });
+  return printableLines(document.toString({ lineWidth: 0, flowCollectionPadding: false }));
+}

@@ -1,0 +1,93 @@
+// Turns literal requests, such as those of a HAR file or a curl command, into the steps of a plan.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { METHODS } from "../../plan/protocols/http.ts";
+import { isCredentialName, maskText } from "../../plan/syntax/secrets.ts";
+import { isTransportHeader } from "./http.ts";
+import { filled, literal } from "./plan-text.ts";
+
+export type Values = Record<string, unknown>;
+
+export interface Conversion {
+  readonly plan: Values;
+  readonly notes: readonly string[];
+}
+
+export interface Recorded {
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  /** These keys of the step are converted already, such as its body. */
+  readonly keys: Values;
+}
+
+export function isPlanMethod(method: string): boolean {
+  return (METHODS as readonly string[]).includes(method.toLowerCase());
+}
+
+/** `origin` is the plan's first target. */
+export function stepOf({ method, url, headers, keys }: Recorded, origin: string): Values {
+  const kept = new Map<string, string>();
+  for (const [written, value] of headers) {
+    const name = written.toLowerCase();
+    if (name.startsWith(":") || isTransportHeader(name) || (name === "host" && value === url.host)) continue;
+    kept.set(name, kept.has(name) ? `${kept.get(name)}${name === "cookie" ? ";" : ","} ${value}` : value);
+  }
+  const path = url.pathname + url.search;
+  // A path that begins with two slashes would be read as a host.
+  const written = url.origin === origin && !path.startsWith("//") ? path : url.origin + path;
+  const templates = Object.fromEntries(Array.from(kept, ([name, value]) => [name, literal(value)]));
+  return { [method.toLowerCase()]: literal(written), ...filled("headers", templates), ...keys };
+}
+
+/** Moves the headers that all of several steps have to the plan's `defaults`, and returns them. */
+export function takeSharedHeaders(steps: readonly Values[]): Values {
+  const all = steps.map((step) => (step["headers"] ?? {}) as Values);
+  if (all.length < 2) return {};
+  const shared = Object.entries(all[0]!).filter(([name, value]) => all.every((headers) => headers[name] === value));
+  for (const [i, headers] of all.entries()) {
+    for (const [name] of shared) delete headers[name];
+    if (Object.keys(headers).length === 0) delete steps[i]!["headers"];
+  }
+  return Object.fromEntries(shared);
+}
+
+/** The plan sends its requests once, because repeating a recorded request may not be harmless. */
+export function planOf(name: string, origins: readonly string[], settings: Values, flow: readonly Values[]): Values {
+  return {
+    name,
+    target: origins.length === 1 ? origins[0] : origins,
+    ...settings,
+    scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow } },
+  };
+}
+
+/** Names the credentials that the requests contain, but never their values. */
+export function credentialNotes(requests: readonly Recorded[]): string[] {
+  const found = new Set<string>();
+  for (const { url, headers, keys } of requests) {
+    const add = (kind: string, names: Iterable<string>): void => {
+      for (const name of names) if (isCredentialName(name)) found.add(`the ${kind} ${name}`);
+    };
+    add(
+      "header",
+      headers.map(([name]) => name.toLowerCase()),
+    );
+    add("parameter", url.searchParams.keys());
+    add("field", Object.keys(keys["multipart"] ?? keys["form"] ?? {}));
+    const body = typeof keys["body"] === "string" ? keys["body"] : "";
+    add(
+      "field",
+      Array.from(body.matchAll(/(?:^|[&"])([\w.-]{1,64})(?:=|"\s*:|"\r\n)/g), ([, name]) => name!),
+    );
+    for (const name of Object.keys(keys["cookies"] ?? {})) found.add(`the cookie ${name}`);
+    if (keys["auth"] !== undefined) found.add("auth");
+  }
+  if (found.size === 0) return [];
+  const remedy = "replace each with {{ secret.NAME }} or with a capture from the login before you share the plan";
+  return [`the plan contains credentials in ${[...found].join(", ")}; they may expire, so ${remedy}`];
+}
+
+export function refusal(message: string, hint: string): LoadswarmError {
+  return new LoadswarmError("USAGE", maskText(message), hint);
+}
