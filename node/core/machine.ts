@@ -101,6 +101,7 @@ export class SwarmMachine {
       results: this.#results,
       amend: (run, change) => this.#assignments.announce([this.#publisher.amend(run, change, this.#nowMs)]),
       reassign: () => this.#assignments.assignAll(this.#nowMs),
+      clockErrorMs: () => this.#time.errorMs(this.#time.localMs(this.#nowMs)),
     });
     this.#olderPeers = new OlderPeers(self.id, this.#membership, this.runs);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {

@@ -205,6 +205,11 @@ export interface Summary {
   failures?: Failure[];
   /** This is present if the run had too many series. It names the tag that had the most values. */
   overflow?: { tag: string };
+  /**
+   * A plan with `subscribe` steps has a row for each. Unobserved messages were published while a subscriber was not
+   * listening, or may still have been in flight when it left.
+   */
+  delivery?: Record<string, { received: number; missing: number; duplicated: number; unobserved: number }>;
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;

@@ -176,11 +176,19 @@ export interface Snapshot {
   readonly points: readonly Point[];
 }
 
+/** Only a run that lasts until it is stopped is planned for longer than a year. */
+const ENDLESS_MS = 365 * 86_400_000;
+/** A wider interval lets the time series of such a run cover more than its first two and a half hours. */
+const ENDLESS_INTERVAL_MS = 10_000;
+/** Only a run without an end reaches this interval. It takes all that happens later, and is not shown. */
+export const LAST_INTERVAL = 900;
+
 /**
- * Returns the width of a time series interval for a run of this length. A run has at most 600 intervals, which bounds
+ * Returns the width of a time series interval for a run of this length. A run with an end has at most 600 intervals, which bounds
  * memory.
  */
 export function intervalMs(runDurationMs: number): number {
+  if (runDurationMs > ENDLESS_MS) return ENDLESS_INTERVAL_MS;
   return Math.max(1, Math.ceil(runDurationMs / 600_000)) * 1000;
 }
 

@@ -1,7 +1,10 @@
 // Decides whether agents of the first release can run a plan and report its results.
 
 import { type PlannedRequest, requestsOf } from "./requests.ts";
+import { durationMs } from "./schedule/duration.ts";
+import { logsInWith, repeatsClientIds } from "./schedule/identities.ts";
 import { Protos } from "./schema/protos.ts";
+import { isForever } from "./syntax/forever.ts";
 import { parseJsonPath } from "./syntax/json-path.ts";
 import { valueAt } from "./syntax/step-tree.ts";
 import { ITERATION_FAILED } from "./syntax/thresholds.ts";
@@ -38,7 +41,14 @@ export function needsSeries(plan: Plan): boolean {
  */
 export function newFeatures(plan: Plan, document: string): string[] {
   const requests = requestsOf(plan);
-  return [...new Set([...refused(plan, requests), ...misread(requests), ...misreadCalls(plan, requests, document)])];
+  return [
+    ...new Set([
+      ...refused(plan, requests),
+      ...misread(requests),
+      ...misreadLogins(plan),
+      ...misreadCalls(plan, requests, document),
+    ]),
+  ];
 }
 
 function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<string> {
@@ -53,6 +63,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
   if (new Set(thresholds.map(({ metric, tags }) => metric + JSON.stringify(tags))).size > RELEASED.thresholds)
     yield `thresholds on more than ${RELEASED.thresholds} metrics`;
   if (requests.length > RELEASED.requests) yield `more than ${RELEASED.requests} requests`;
+  if (isForever(durationMs(plan))) yield "the duration forever";
   for (const { flow, http, tags, pacingMs } of scenarios) {
     if (pacingMs !== undefined) yield "pacing";
     if (flow.length > RELEASED.stepsPerFlow) yield `more than ${RELEASED.stepsPerFlow} steps in a flow`;
@@ -80,6 +91,13 @@ function* misread(requests: readonly PlannedRequest[]): Generator<string> {
     // Other variables outside strings are mostly numbers, which the release sends correctly.
     if (step.bodyFormat === "json" && /^\s*\{\{\s*\w+\s*\}\}\s*$/.test(step.body ?? ""))
       yield "a variable as a whole JSON body";
+  }
+}
+
+function* misreadLogins(plan: Plan): Generator<string> {
+  for (const scenario of plan.scenarios) {
+    if (Object.values(plan.data).some((table) => logsInWith(scenario, table))) yield "a data table in a broker's login";
+    if (repeatsClientIds(plan, scenario)) yield "the same MQTT client id in several scenarios";
   }
 }
 

@@ -1,6 +1,7 @@
 // Sorts the metrics of a summary by type and protocol, and formats their values in the right unit.
 
 import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
+import { E2E_ERROR, LEDGER_METRICS } from "../plan/syntax/ledger.ts";
 import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../plan/syntax/thresholds.ts";
 import { bytes, duration, failureShare, percent, trim } from "./format.ts";
 
@@ -28,9 +29,15 @@ export function isCustom(selector: string): boolean {
   return !Object.hasOwn(METRICS, name) && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name);
 }
 
+/** Returns true for the metrics of subscribers. Outputs list them with the custom metrics, but their units are known. */
+export function isOfDelivery(selector: string): boolean {
+  return Object.hasOwn(LEDGER_METRICS, baseName(selector)) || selector === E2E_ERROR;
+}
+
 const GAUGE_UNITS: ReadonlyMap<string, (value: number) => string> = new Map([
   ["target_cpu", (value) => `${trim(value)}%`],
   ["target_memory", bytes],
+  [E2E_ERROR, duration],
   ["vus", trim],
   ["vus_max", trim],
 ]);
@@ -44,7 +51,7 @@ export function phaseText({ outcome, agent, attempts, durationSeconds }: PhaseSu
 
 /** Built-in trends are times, while the unit of a custom trend is known only to its author. */
 export function trendValue(selector: string, value: number): string {
-  return isCustom(selector) ? trim(value) : duration(value);
+  return isCustom(selector) && !isOfDelivery(selector) ? trim(value) : duration(value);
 }
 
 /** Returns the figures of a counter, gauge or rate as k6 prints them. */
@@ -83,7 +90,7 @@ export function thresholdValue(
   const name = baseName(metric);
   const aggregator = aggregatorOf(expression);
   if (GAUGE_UNITS.has(name)) return GAUGE_UNITS.get(name)!(value);
-  if (isCustom(name)) {
+  if (isCustom(name) && !isOfDelivery(name)) {
     if (aggregator !== "rate") return trim(value);
     return (metricOf(summary, metric) ?? metricOf(summary, name))?.type === "rate"
       ? percent(value)

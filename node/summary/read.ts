@@ -110,6 +110,9 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
   failures: v.exactOptional(v.array(failure)),
+  delivery: v.exactOptional(
+    v.record(v.string(), v.object({ received: amount, missing: amount, duplicated: amount, unobserved: amount })),
+  ),
   overflow: v.exactOptional(v.object({ tag: v.string() })),
   thresholds: v.array(
     v.object({

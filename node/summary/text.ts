@@ -9,7 +9,7 @@ import { failedIterationCounts } from "./failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "./format.ts";
 import { adviceFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
-import { aggregatorOf, baseName, isCustom, measuredText, phaseText, protocolsOf } from "./metrics.ts";
+import { aggregatorOf, baseName, isCustom, isOfDelivery, measuredText, phaseText, protocolsOf } from "./metrics.ts";
 import { stateText } from "./outcome.ts";
 import { select } from "./selection.ts";
 import { captureLines, checkLines, failureLines, stepLines } from "./text-lists.ts";
@@ -119,8 +119,15 @@ function checks(summary: Summary, style: Style): string[] {
 }
 
 function custom(summary: Summary, style: Style): string[] {
-  const lines = metricLines(metricsOf(summary, isCustom), style);
-  return lines.length === 0 ? [] : [`    ${style.strong("CUSTOM")}`, ...lines];
+  const section = (title: string, isListed: (name: string) => boolean): string[] => {
+    const lines = metricLines(metricsOf(summary, isListed), style);
+    return lines.length === 0 ? [] : [`    ${style.strong(title)}`, ...lines];
+  };
+  const [own, delivery] = [
+    section("CUSTOM", (name) => isCustom(name) && !isOfDelivery(name)),
+    section("DELIVERY", isOfDelivery),
+  ];
+  return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
 }
 
 /** The heading names the run's protocols, while the metrics keep their `http_` names, as they do in thresholds. */

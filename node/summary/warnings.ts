@@ -25,6 +25,7 @@ const EXPLAINERS = {
   "warn threshold": warnThresholds,
   "not measured": unmeasuredSelectors,
   "not observed": failedScrapes,
+  "not followed": unobservedMessages,
   "not ready": unreadyAgents,
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
@@ -89,6 +90,16 @@ function unmeasuredSelectors(summary: Summary): string[] {
 function failedScrapes({ observed }: Summary): string[] {
   if (observed === undefined || observed.failed === 0) return [];
   return [`${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}`];
+}
+
+function unobservedMessages(summary: Summary): string[] {
+  const rows = hasEnded(summary) ? Object.entries(summary.delivery ?? {}) : [];
+  return rows
+    .filter(([, { unobserved }]) => unobserved > 0)
+    .map(
+      ([name, { unobserved }]) =>
+        `${name} did not get ${unobserved} messages that do not count as missing, because a subscriber joined after the first message or left too soon after the last`,
+    );
 }
 
 function unreadyAgents({ unready = [] }: Summary): string[] {

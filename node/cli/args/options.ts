@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
+import { FOREVER, FOREVER_MS } from "../../plan/syntax/forever.ts";
 import { isOnlyInYamlComments, remedyFor } from "../../plan/syntax/source.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
@@ -261,6 +262,7 @@ function parse(spec: OptionSpec, text: string, source: string, code: "USAGE" | "
       if (/^(false|0|no|off)$/i.test(text)) return false;
       throw wrong("true or false");
     case "duration": {
+      if (spec.name === "duration" && text === FOREVER) return FOREVER_MS;
       const read = readDuration(text);
       // curl and hey take the body with -d.
       const hint =

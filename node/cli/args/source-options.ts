@@ -24,7 +24,7 @@ export const LOAD = [
     default: null,
     min: 1,
     value: "TIME",
-    help: "length of the run, such as 90s or 5m; overrides a plan (default for a URL: 10s)",
+    help: "length of the run, such as 90s, 5m or forever; overrides a plan (default for a URL: 10s)",
   },
   {
     name: "vus",
@@ -53,9 +53,25 @@ export const URL_LOAD = [
     type: "integer",
     min: 1,
     value: "N",
-    help: "keep N requests in flight; with --rate, allow at most N",
+    help: "keep N requests in flight (with --rate, at most N); for messages, open N connections",
   },
   { ...ONLY_FLAG, name: "requests", short: "n", type: "integer", min: 1, value: "N", help: "stop after N requests" },
+  {
+    ...ONLY_FLAG,
+    name: "rate-per-connection",
+    type: "number",
+    min: 0.001,
+    value: "R",
+    help: "messages per second on each connection (default: 1)",
+  },
+  {
+    ...ONLY_FLAG,
+    name: "subscribers",
+    type: "integer",
+    min: 1,
+    value: "N",
+    help: "also subscribe N times, and report end-to-end latency and missing messages",
+  },
 ] as const satisfies readonly OptionSpec[];
 
 export const REQUEST = [
@@ -93,6 +109,35 @@ export const REQUEST = [
     help: "time limit of one request (default: 30s)",
   },
   { ...ONLY_FLAG, name: "http2", type: "boolean", default: false, help: "use HTTP/2" },
+  {
+    ...ONLY_FLAG,
+    name: "payload-size",
+    type: "size",
+    min: 1,
+    value: "BYTES",
+    help: "size of each generated message (default: 128)",
+  },
+  {
+    ...ONLY_FLAG,
+    name: "ack",
+    type: "string",
+    value: "LEVEL",
+    help: "acknowledgement to wait for, such as 1 for MQTT or reply for TCP",
+  },
+  {
+    ...ONLY_FLAG,
+    name: "username",
+    type: "string",
+    value: "NAME",
+    help: "user name at a broker, as a template; or put it into the URL",
+  },
+  {
+    ...ONLY_FLAG,
+    name: "password",
+    type: "string",
+    value: "TEXT",
+    help: "password at a broker, as a template such as '{{ secret.NAME }}'",
+  },
 ] as const satisfies readonly OptionSpec[];
 
 export const ENV = {
@@ -145,6 +190,14 @@ export const MIN_AGENTS = {
   min: 1,
   value: "N",
   help: "start the run when the swarm has N agents; overrides start.minAgents",
+} as const satisfies OptionSpec;
+
+export const DRY_RUN = {
+  ...ONLY_FLAG,
+  name: "dry-run",
+  type: "boolean",
+  default: false,
+  help: "check everything, describe the load and send nothing",
 } as const satisfies OptionSpec;
 
 /** Only the commands that follow the run of a script can write what these ask for. */

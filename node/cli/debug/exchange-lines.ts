@@ -37,7 +37,7 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
       return [`send ${bodyBytes} bytes to ${origin}`, []];
     default: {
       const { mqtt, settings, values } = request.message ?? {};
-      const fields = Object.entries({ ...settings, ...values, ...mqtt }).filter(
+      const fields = Object.entries(mqtt ?? { ...settings, ...values }).filter(
         ([, value]) => typeof value !== "object",
       );
       return [`${method.toLowerCase()} to ${origin}${path}`, [...fields.flat().map(String), ...headers]];

@@ -2,8 +2,9 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { FOREVER, FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
-import type { ArrivalRateExecutor, Executor, Plan, Scenario } from "../../plan/types.ts";
+import type { ArrivalRateExecutor, Executor, Plan, RampingVusExecutor, Scenario } from "../../plan/types.ts";
 import type { SourceValues } from "../args/source-options.ts";
 
 type Written = Record<string, unknown>;
@@ -24,7 +25,7 @@ export function usersOf(vus: number, spawnRate: number | null, lengthMs: number)
     rampMs < lengthMs
       ? [
           { duration: formatDuration(rampMs), target: vus },
-          { duration: formatDuration(lengthMs - rampMs), target: vus },
+          { duration: isForever(lengthMs) ? FOREVER : formatDuration(lengthMs - rampMs), target: vus },
         ]
       : [{ duration: formatDuration(lengthMs), target: Math.max(1, Math.floor((spawnRate * lengthMs) / 1000)) }];
   return { executor: "ramping-vus", startVUs: 0, stages };
@@ -38,6 +39,16 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
     return null;
   }
   if (rate === null && duration === null) return null;
+  if (duration !== null && isForever(duration)) {
+    const warning = overrideLoad(document, plan, file, { ...values, duration: null });
+    holdForever(document, plan);
+    return warning;
+  }
+  if (duration !== null && plan.scenarios.some(({ executor }) => isForever(executorDurationMs(executor)))) {
+    const warning = overrideLoad(document, plan, file, { ...values, duration: null });
+    endAfter(document, plan, duration);
+    return warning;
+  }
   const paced = plan.scenarios.flatMap(({ name, executor }) => ("curve" in executor ? [{ name, executor }] : []));
   if (rate === null && paced.length !== 1) {
     stretchAll(document, plan, duration!);
@@ -68,14 +79,59 @@ function scaleArrivals(
   scenario["timeUnit"] = "1s";
   if (executor.kind === "constant-arrival-rate") {
     scenario["rate"] = peak * rateFactor;
-    scenario["duration"] = executorDurationMs(executor) * timeFactor;
+    scenario["duration"] = stretched(executorDurationMs(executor), timeFactor);
     return;
   }
   scenario["startRate"] = curve.startPerSecond * rateFactor;
   scenario["stages"] = curve.stages.map((stage) => ({
-    duration: stage.durationMs * timeFactor,
+    duration: stretched(stage.durationMs, timeFactor),
     target: stage.targetPerSecond * rateFactor,
   }));
+}
+
+function stretched(durationMs: number, factor: number): number | string {
+  return isForever(durationMs) ? FOREVER : durationMs * factor;
+}
+
+/** A ramp runs as written up to its peak, and then holds that. A fixed number of iterations stays as it is. */
+function holdForever(document: Document, { scenarios }: Plan): void {
+  const timed = scenarios.filter(({ executor }) => !("iterations" in executor));
+  if (timed.length === 0)
+    throw new LoadswarmError(
+      "USAGE",
+      "--duration forever needs --vus here",
+      "The plan counts iterations and has no length.",
+    );
+  for (const { name, executor } of timed) {
+    const written = document.scenarios[name]!;
+    const stages = written["stages"] as Written[] | undefined;
+    if (stages === undefined) {
+      written["duration"] = FOREVER;
+      continue;
+    }
+    const targets =
+      "curve" in executor
+        ? executor.curve.stages.map((stage) => stage.targetPerSecond)
+        : (executor as RampingVusExecutor).stages.map((stage) => stage.target);
+    const peak = targets.indexOf(Math.max(...targets));
+    const ramp = stages.slice(0, peak + 1).filter((stage) => stage["duration"] !== FOREVER);
+    written["stages"] = [...ramp, { duration: FOREVER, target: stages[peak]!["target"] }];
+  }
+}
+
+/** Ends the scenarios that have no end at `lengthMs` of the run. Their ramps keep their speed. */
+function endAfter(document: Document, { scenarios }: Plan, lengthMs: number): void {
+  for (const scenario of scenarios.filter(({ executor }) => isForever(executorDurationMs(executor)))) {
+    const written = document.scenarios[scenario.name]!;
+    const leftMs = lengthMs - (endMsOf(scenario) - FOREVER_MS);
+    if (leftMs <= 0)
+      throw new LoadswarmError(
+        "USAGE",
+        `--duration ends before ${scenario.name} has started or ramped up`,
+        "Give a longer one.",
+      );
+    ((written["stages"] as Written[] | undefined)?.at(-1) ?? written)["duration"] = leftMs;
+  }
 }
 
 const endMsOf = ({ startTimeMs, executor }: Scenario): number => startTimeMs + executorDurationMs(executor);

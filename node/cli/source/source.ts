@@ -29,6 +29,9 @@ import { planOfUrl } from "./url-plan.ts";
 
 const SCRIPT_ONLY = [...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS];
 
+const MESSAGE_FLAGS = ["rate-per-connection", "subscribers", "payload-size", "ack", "username", "password"];
+const HTTP_FLAGS = ["method", "header", "http2"];
+
 /** Maps a key of the plan that a URL becomes to the flag that sets it. */
 const FLAG_OF_KEY = new Map([
   ["headers", "--header"],
@@ -40,6 +43,15 @@ const FLAG_OF_KEY = new Map([
   ["vus", "--vus or --connections"],
   ["iterations", "--requests"],
   ["rate", "--rate"],
+  ["connections", "--connections"],
+  ["size", "--payload-size"],
+  ["message", "--body"],
+  ["ack", "--ack"],
+  ["username", "--username"],
+  ["password", "--password"],
+  ["target", "the URL"],
+  ["publish", "the URL's path"],
+  ["subscribe", "the URL's path"],
 ]);
 
 /**
@@ -48,9 +60,10 @@ const FLAG_OF_KEY = new Map([
  */
 export async function loadSource(source: string, values: SourceValues, io: Io, isAgent = false): Promise<LoadedPlan> {
   checkLoadFlags(values);
-  const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
+  const url = urlOf(source);
   if (url === null) refuseGiven([...URL_LOAD, ...REQUEST], values, `a URL, and ${maskUrl(source)} is not one`);
-  if (!isScriptFile(source)) refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
+  if (url !== null || !isScriptFile(source))
+    refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
   if (url !== null || isScriptFile(source)) refuseGiven(ARTILLERY_OPTIONS, values, "an Artillery file");
   const read = url === null ? (isScriptFile(source) ? readScript : readPlan) : readUrl;
   const { loaded, document } = await read(source, values, io, isAgent);
@@ -61,6 +74,18 @@ export async function loadSource(source: string, values: SourceValues, io: Io, i
   const notice = proxyNotice(plan, io.env);
   if (notice !== null) warn(notice, io);
   return { ...loaded, plan, document: canonical };
+}
+
+/** Returns the URL that a command was given, or null if it was given a file. */
+export function urlOf(source: string): URL | null {
+  if (!/^[a-z][a-z+]+:\/\//i.test(source)) return null;
+  const url = URL.parse(source);
+  if (url !== null || /^https?:/.test(source)) return url;
+  throw new LoadswarmError(
+    "USAGE",
+    "the URL is not valid",
+    "Write SCHEME://HOST:PORT/TOPIC, and percent-encode a password.",
+  );
 }
 
 interface Read {
@@ -75,7 +100,12 @@ async function readUrl(source: string, values: SourceValues, io: Io): Promise<Re
     throw new LoadswarmError("USAGE", "--target can only be used with a plan, because a URL is its own target", hint);
   }
   const maxFilesBytes = values["max-files-size"];
-  const written = planOfUrl(new URL(source), values) as Document;
+  const url = new URL(source);
+  const isHttp = /^https?:$/.test(url.protocol);
+  const others = [...URL_LOAD, ...REQUEST].filter(({ name }) => (isHttp ? MESSAGE_FLAGS : HTTP_FLAGS).includes(name));
+  refuseGiven(others, values, isHttp ? "the URL of a socket or a broker" : "an http or https URL");
+  const planOf = isHttp ? planOfUrl : (await import("./message-plan.ts")).planOfMessageUrl;
+  const written = planOf(url, values) as Document;
   overrideTags(written, values.tag ?? []);
   const loaded = blamingFlags(() =>
     loadPlanText(JSON.stringify(written), {

@@ -2,13 +2,14 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { METHODS } from "../../plan/protocols/http.ts";
+import { isForever } from "../../plan/syntax/forever.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { SourceValues } from "../args/source-options.ts";
 import { usersOf } from "./overrides.ts";
 
 /** The defaults of `run URL` send enough requests for percentiles, but too few to harm a target. */
 const DEFAULT_RATE = 50;
-const DEFAULT_DURATION_MS = 10_000;
+export const DEFAULT_DURATION_MS = 10_000;
 /** `--requests` alone uses this many connections, as hey and oha do. */
 const DEFAULT_CONNECTIONS = 50;
 
@@ -23,13 +24,17 @@ export function planOfUrl(url: URL, values: SourceValues): Written {
     throw usage("the URL must not contain credentials", "Send them in a header: -H 'Authorization: Basic …'.");
   const http = values.http2 ? { http: { version: 2 } } : {};
   return {
-    name: url.host.replace(/[^A-Za-z0-9._-]+/g, "-").slice(0, 64),
+    name: planNameOf(url),
     target: url.origin,
     scenarios: { default: { ...loadOf(values), ...http, flow: [requestOf(url, values)] } },
   };
 }
 
-function loadOf(values: SourceValues): Written {
+export function planNameOf(url: URL): string {
+  return url.host.replace(/[^A-Za-z0-9._-]+/g, "-").slice(0, 64) || "url";
+}
+
+export function loadOf(values: SourceValues): Written {
   const { rate = null, duration = null, vus = null, connections = null, requests = null } = values;
   if (vus !== null && connections !== null)
     throw usage("--vus and --connections cannot be used together", "Choose one; each user has one connection.");
@@ -48,7 +53,7 @@ function loadOf(values: SourceValues): Written {
     return { executor: "constant-arrival-rate", ...pace, duration: length, ...limit };
   }
   if (requests === null) return usersOf(users!, values["spawn-rate"] ?? null, duration ?? DEFAULT_DURATION_MS);
-  const limit = duration === null ? {} : { maxDuration: formatDuration(duration) };
+  const limit = duration === null || isForever(duration) ? {} : { maxDuration: formatDuration(duration) };
   const sharers = Math.min(users ?? DEFAULT_CONNECTIONS, requests);
   return { executor: "shared-iterations", vus: sharers, iterations: requests, ...limit };
 }

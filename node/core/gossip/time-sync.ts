@@ -223,6 +223,18 @@ export class TimeSync {
     return interval !== null && interval.high - interval.low <= MAX_CLOCK_UNCERTAINTY_MS;
   }
 
+  /** Returns how far swarm time may be from that of any neighbour, or 0 if there is none. */
+  errorMs(localMs: number): number {
+    let worstMs = 0;
+    for (const { samples } of this.#neighbours) {
+      const bounds = samples
+        .filter((one) => one.isSettled)
+        .map((one) => Math.abs(one.offsetMs - this.#offsetMs) + errorOf(one, localMs));
+      if (bounds.length > 0) worstMs = Math.max(worstMs, Math.min(...bounds));
+    }
+    return worstMs;
+  }
+
   /** Returns the median round trip to the neighbours, or 0 if none has echoed a timestamp yet. */
   roundTripMs(): number {
     const roundTripsMs: number[] = [];

@@ -2,7 +2,15 @@
 // count: the series of setup and teardown, observations of the target, and the reason why the agent is not ready.
 
 import { highestObserved, mergeRefusals, NO_TOTALS, type Observed } from "../../metrics/merge.ts";
-import { intervalMs, nonEmpty, nonZero, type Point, type Refusal, type Snapshot } from "../../metrics/results.ts";
+import {
+  intervalMs,
+  LAST_INTERVAL,
+  nonEmpty,
+  nonZero,
+  type Point,
+  type Refusal,
+  type Snapshot,
+} from "../../metrics/results.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import {
   INTERNAL_PREFIX,
@@ -14,6 +22,7 @@ import {
 } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
+import { LEDGER_SERIES } from "../../plan/syntax/ledger.ts";
 import type { Observation } from "../events.ts";
 import { MAX_REASON_LENGTH } from "../limits.ts";
 import type { MemberId, RunRecord } from "../records.ts";
@@ -58,6 +67,13 @@ export class OwnReport {
 
   addSeries(series: readonly Series[]): void {
     this.#series = mergeSeries(this.#series, series);
+  }
+
+  /** Notes how far this agent's clock may be from its neighbours'. The summary bounds end-to-end latency with it. */
+  noteClockError(value: number, atMs: number): void {
+    this.addSeries([
+      { metric: LEDGER_SERIES.clockError, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },
+    ]);
   }
 
   /** Sets or withdraws the reason why this agent is not ready. */
@@ -121,5 +137,5 @@ export class OwnReport {
 function intervalAt({ spec, control }: RunRecord, atMs: number): number {
   const lastsMs = durationMs(spec.plan);
   const elapsedMs = Math.min(atMs - (control.startAtMs ?? atMs), lastsMs - 1);
-  return Math.floor(Math.max(0, elapsedMs) / intervalMs(lastsMs));
+  return Math.min(LAST_INTERVAL, Math.floor(Math.max(0, elapsedMs) / intervalMs(lastsMs)));
 }

@@ -2,6 +2,7 @@
 // lines and observations of the target. A run that has none of these passes through unchanged.
 
 import type { Snapshot } from "../../metrics/results.ts";
+import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { In } from "../events.ts";
 import type { Bitset, Frame } from "../frame.ts";
@@ -33,6 +34,8 @@ export interface Deps {
   amend(run: RunRecord, change: Partial<RunControl>): void;
   /** Gives the load engine its assignments anew. */
   reassign(): void;
+  /** Returns how far this agent's swarm time may be from that of any neighbour. */
+  clockErrorMs(): number;
 }
 
 interface Tracked {
@@ -93,12 +96,15 @@ export class Phases {
 
   /** Stores a snapshot of this agent's engine as its newest report. */
   report(run: RunRecord, snapshot: Snapshot, nowMs: number): void {
-    if (!needsPreparation(run.spec) && run.spec.plan.observe === undefined) return this.#deps.results.own(snapshot);
+    const subscribes = requestsOf(run.spec.plan).some(({ step }) => step.method === "SUBSCRIBE");
+    if (!needsPreparation(run.spec) && run.spec.plan.observe === undefined && !subscribes)
+      return this.#deps.results.own(snapshot);
     const { report, logs, director } = this.#track(run.spec.id);
     if (snapshot.done) {
       logs.flush(nowMs);
       director.hurry(nowMs);
     }
+    if (subscribes) report.noteClockError(this.#deps.clockErrorMs(), nowMs);
     report.take(run, snapshot);
     this.#report(run);
   }

@@ -1,6 +1,6 @@
 // Caches the settled part of a run's time series on the querying agent, so that later gathers fetch only new intervals.
 
-import { type Interval, intervalMs } from "../../metrics/results.ts";
+import { type Interval, intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { SETTLED_MS } from "../limits.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
@@ -53,7 +53,10 @@ export class Series {
     }
     const intervals = fromPoint > 0 ? [...kept.intervals, ...response.intervals] : response.intervals;
     const startAtMs = run.control.startAtMs ?? askedAtMs;
-    const settled = Math.floor((askedAtMs - startAtMs - SETTLED_MS) / intervalMs(durationMs(plan)));
+    const settled = Math.min(
+      LAST_INTERVAL,
+      Math.floor((askedAtMs - startAtMs - SETTLED_MS) / intervalMs(durationMs(plan))),
+    );
     if (settled <= 0) return intervals;
     const sinceMs = askedAtMs - REPORTED_WITHIN_MS;
     const before = intervals.filter(({ index }) => index < settled);

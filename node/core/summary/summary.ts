@@ -2,7 +2,14 @@
 
 import { timeText } from "../../common/time-text.ts";
 import { NO_INTERVAL } from "../../metrics/merge.ts";
-import { DROP_REASONS, intervalMs, nonZero, type ScenarioTotals, type Snapshot } from "../../metrics/results.ts";
+import {
+  DROP_REASONS,
+  intervalMs,
+  LAST_INTERVAL,
+  nonZero,
+  type ScenarioTotals,
+  type Snapshot,
+} from "../../metrics/results.ts";
 import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
 import { quantile } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
@@ -11,6 +18,7 @@ import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedu
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
+import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
@@ -97,7 +105,8 @@ export function summarise(
   const iterations = Object.values(scenarios)
     .map((entry) => entry.iterations)
     .reduce(addCounts, noCounts());
-  const complete = completeIntervals(run, clock, askedAtMs);
+  // The last interval of a run without an end is complete only when the run is.
+  const complete = Math.min(completeIntervals(run, clock, askedAtMs), LAST_INTERVAL + Number(isFinal(clock)));
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
@@ -142,7 +151,8 @@ export function summarise(
 
 function plannedOf(plan: Plan): Pick<Summary, "plannedSeconds" | "targets"> {
   const targets = plan.targets.map(maskUrl);
-  return { plannedSeconds: round(durationMs(plan) / 1000), ...(targets.length > 0 && { targets }) };
+  const planned = isForever(durationMs(plan)) ? {} : { plannedSeconds: round(durationMs(plan) / 1000) };
+  return { ...planned, ...(targets.length > 0 && { targets }) };
 }
 
 /** Returns the members that have finished. One that never got a share has nothing to finish, even if it cannot say so. */
@@ -253,7 +263,10 @@ function mayReport({ state, untilMs }: MemberRecord, nowMs: number): boolean {
 function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: number): RunState {
   const { control, spec } = run;
   const end = endAtMs(run);
-  const ended = control.stopReason ?? "finished";
+  // A stop is how a run without an end finishes, so its thresholds and its rate decide the outcome.
+  const isDue =
+    control.stopReason === "stopped" && isForever(durationMs(spec.plan)) && end > (control.startAtMs ?? end);
+  const ended = isDue ? "finished" : (control.stopReason ?? "finished");
   if (control.startAtMs === null || nowMs < control.startAtMs || end <= control.startAtMs)
     return nowMs < end ? "scheduled" : ended;
   const mayBeOver = isTaken && nowMs >= control.startAtMs + minDurationMs(spec.plan);
@@ -394,7 +407,7 @@ function seriesOf(
   const perSecond = 1000 / widthMs;
   const reported = during(run, merged, clock);
   const byIndex = new Map(reported.map((point) => [point.index, point]));
-  const length = Math.max(complete, (reported.at(-1)?.index ?? -1) + 1);
+  const length = Math.min(LAST_INTERVAL, Math.max(complete, (reported.at(-1)?.index ?? -1) + 1));
   const memberChanges = memberChangesOf(members, clock, widthMs);
   const mean = (vuMs: number | undefined, index: number): number => meanVus(vuMs ?? 0, index * widthMs, widthMs, clock);
   // VU time is exact, but only some executors have it. The sample of busy VUs covers all of them.

@@ -1,8 +1,10 @@
 // Compares the VU time that a run planned with the VU time that its agents reported.
 
-import { intervalMs } from "../../metrics/results.ts";
+import { intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
+import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
+import type { Scenario } from "../../plan/types.ts";
 import type { RunRecord } from "../records.ts";
 import type { Merged } from "./merge-reports.ts";
 
@@ -24,10 +26,15 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
   if (metered.length === 0) return null;
   const widthMs = intervalMs(durationMs(run.spec.plan));
   const factors = run.control.scaling?.factors ?? [];
-  const plannedMs = new Array<number>(Math.ceil(elapsedMs / widthMs)).fill(0);
-  for (const { scenario } of metered)
-    for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, 0, elapsedMs))
-      plannedMs[interval]! += vus * (toMs - fromMs);
+  const plannedMs = new Array<number>(Math.min(LAST_INTERVAL + 1, Math.ceil(elapsedMs / widthMs))).fill(0);
+  for (const { scenario } of metered) {
+    // A run without an end may be years old, so the time after its last ramp is summed in one piece.
+    const steadyMs = Math.min(elapsedMs, Math.max(LAST_INTERVAL * widthMs, steadyFromMs(scenario) + widthMs));
+    for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, 0, steadyMs))
+      plannedMs[Math.min(interval, LAST_INTERVAL)]! += vus * (toMs - fromMs);
+    for (const { vus, fromMs, toMs } of vuPeriods(scenario, factors, FOREVER_MS, steadyMs, elapsedMs))
+      plannedMs[LAST_INTERVAL]! += vus * (toMs - fromMs);
+  }
   const isAllMetered = metered.every(({ totals }) => totals.started <= (totals.meteredStarts ?? 0));
   const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
   const lostMs = plannedMs.map((planned, index) => {
@@ -37,4 +44,9 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
     return isAllMetered || interval === undefined ? shortfall : Math.min(shortfall, interval.missedVuMs ?? 0);
   });
   return { plannedMs, lostMs };
+}
+
+function steadyFromMs({ executor, startTimeMs }: Scenario): number {
+  const stages = executor.kind === "ramping-vus" ? executor.stages : [];
+  return stages.reduce((sum, stage) => sum + (isForever(stage.durationMs) ? 0 : stage.durationMs), startTimeMs);
 }

@@ -1,6 +1,6 @@
 // Computes the arena dimensions for a plan: the numbers of scenarios and of time series intervals.
 
-import { intervalMs } from "../../metrics/results.ts";
+import { intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs, endMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -14,5 +14,5 @@ export function shapeOf(plan: Plan): ArenaShape {
   const widthMs = intervalMs(durationMs(plan));
   const closing = Math.min(MAX_CLOSING_INTERVALS, Math.ceil((endMs(plan) - durationMs(plan)) / widthMs));
   const intervals = Math.max(1, Math.ceil(durationMs(plan) / widthMs)) + closing + 1;
-  return { scenarios: plan.scenarios.length, intervals };
+  return { scenarios: plan.scenarios.length, intervals: Math.min(intervals, LAST_INTERVAL + 1) };
 }

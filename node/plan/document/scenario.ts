@@ -6,8 +6,9 @@ import { duration, positiveDuration } from "../schema/expect.ts";
 import { HTTP } from "../schema/http.ts";
 import { SCRIPT_SCENARIO } from "../schema/script.ts";
 import { tags } from "../schema/tags.ts";
+import { FOREVER } from "../syntax/forever.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, choice, integer, isMap, leaf, list, optional, struct } from "../syntax/schema-kit.ts";
+import { type Schema, choice, integer, isMap, leaf, list, oneOf, optional, struct } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
 import { FLOW, SCENARIO_DEFAULTS, steps } from "./flow.ts";
@@ -97,9 +98,17 @@ const ARRIVAL_VUS = {
   ),
 };
 
+function orForever(finite: (description: string) => Schema, description: string): Schema {
+  const [time, forever] = [finite(description), oneOf([FOREVER], "The run lasts until it is stopped.")];
+  return choice(description, [time, forever], (input) => (input === FOREVER ? forever : time));
+}
+
 function stages(description: string, target: Schema): Schema {
   const stage = struct("One stage of a ramp.", {
-    duration: duration("The length of the stage. `0s` jumps straight to the target."),
+    duration: orForever(
+      duration,
+      "The length of the stage. `0s` jumps straight to the target, and `forever` holds it until the run is stopped.",
+    ),
     target,
   });
   return list(description, stage, 1, LIMITS.stages);
@@ -129,7 +138,10 @@ function arrivalExecutors(common: Entries): Entries {
         readPositiveRate,
       ),
       timeUnit: TIME_UNIT,
-      duration: positiveDuration("How long the scenario lasts, such as 30s."),
+      duration: orForever(
+        positiveDuration,
+        "How long the scenario lasts, such as 30s, or `forever` until the run is stopped.",
+      ),
       ...ARRIVAL_VUS,
       ...common,
     }),
@@ -154,7 +166,10 @@ function vuExecutors(common: Entries): Entries {
       {
         executor: kind("constant-vus"),
         vus: VUS,
-        duration: positiveDuration("How long the scenario lasts, such as 30s."),
+        duration: orForever(
+          positiveDuration,
+          "How long the scenario lasts, such as 30s, or `forever` until the run is stopped.",
+        ),
         ...PACING,
         ...common,
       },

@@ -2,6 +2,7 @@
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { FOREVER_MS, isForever } from "../syntax/forever.ts";
 import { type Read, bad, good, shown, valid } from "../syntax/read-result.ts";
 import { formatDuration, ms, readPerSecond, readRate } from "../syntax/units.ts";
 import type { Executor } from "../types.ts";
@@ -104,6 +105,7 @@ function curve(
     targetPerSecond: perSecond(stage.target, ["stages", i, "target"]),
   }));
   checkStages(stages, report);
+  checkHeld([startPerSecond, ...stages.map((stage) => stage.targetPerSecond)], stages, report);
   if (startPerSecond === 0 && stages.every((stage) => stage.targetPerSecond === 0)) {
     report(["stages"], "must have a rate above 0 in at least one stage, or nothing would ever start");
   }
@@ -119,10 +121,23 @@ function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
   return read.ok ? good(read.value) : read;
 }
 
+/** A ramp that never ends would never get anywhere. */
+function checkHeld(
+  levels: readonly number[],
+  stages: readonly { readonly durationMs: number }[],
+  report: Report,
+): void {
+  if (isForever(stages.at(-1)!.durationMs) && levels.at(-1) !== levels.at(-2))
+    report(["stages", stages.length - 1, "target"], "must equal the target before it, because the stage lasts forever");
+}
+
 function checkStages(stages: readonly { readonly durationMs: number }[], report: Report): void {
   const total = stages.reduce((sum, stage) => sum + stage.durationMs, 0);
   if (total === 0) report(["stages"], "must last longer than 0 in total");
-  if (total > LIMITS.durationMs)
+  const endless = stages.findIndex((stage) => isForever(stage.durationMs));
+  if (endless >= 0 && endless < stages.length - 1)
+    report(["stages", endless, "duration"], "may be forever only in the last stage");
+  else if (total - (endless < 0 ? 0 : FOREVER_MS) > LIMITS.durationMs)
     report(
       ["stages"],
       `must last at most ${formatDuration(LIMITS.durationMs)} in total, but last ${formatDuration(total)}`,
@@ -135,6 +150,7 @@ function rampingVus(options: ScenarioOptions, report: Report): Executor {
     target: stage.target as number,
   }));
   checkStages(stages, report);
+  checkHeld([options.startVUs ?? DEFAULTS.startVUs, ...stages.map((stage) => stage.target)], stages, report);
   const startVUs = options.startVUs ?? DEFAULTS.startVUs;
   return {
     kind: "ramping-vus",

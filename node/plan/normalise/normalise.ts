@@ -8,6 +8,7 @@ import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/da
 import { Protos } from "../schema/protos.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isForever } from "../syntax/forever.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
@@ -214,7 +215,8 @@ function scenarioOf(name: string, written: unknown, steps: ScenarioSteps, contex
       context.problems.push({ path: [...path, key], message });
   }
   const startTimeMs = ms(options.startTime, 0);
-  if (startTimeMs + executorDurationMs(executor) > LIMITS.durationMs) {
+  const lastsMs = executorDurationMs(executor);
+  if (!isForever(lastsMs) && startTimeMs + lastsMs > LIMITS.durationMs) {
     const message = `must end within ${formatDuration(LIMITS.durationMs)} of the start of the run, startTime included`;
     context.problems.push({ path, message });
   }

@@ -1,6 +1,7 @@
 // Parses durations into milliseconds and rates into events per second, and formats durations as text.
 
 import { LIMITS } from "../defaults.ts";
+import { FOREVER, FOREVER_MS, isForever } from "./forever.ts";
 import { type Read, bad, good, shown, valid } from "./read-result.ts";
 
 const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
@@ -81,6 +82,7 @@ export function readPerSecond(input: unknown, timeUnitMs: number): Read<number> 
 
 /** Formats milliseconds as compact text, such as `1m30s`, that `readDuration` reads back as the same number. */
 export function formatDuration(ms: number): string {
+  if (isForever(ms)) return FOREVER;
   if (ms < 1000) return ms === 0 ? "0s" : `${ms}ms`;
   let rest = wholeMicroseconds(ms);
   let text = "";
@@ -95,5 +97,5 @@ export function formatDuration(ms: number): string {
 
 /** Converts an already validated duration to milliseconds. Returns `fallback` if the duration is absent. */
 export function ms(input: unknown, fallback: number): number {
-  return input === undefined ? fallback : valid(readDuration(input));
+  return input === undefined ? fallback : input === FOREVER ? FOREVER_MS : valid(readDuration(input));
 }

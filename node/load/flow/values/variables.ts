@@ -3,6 +3,8 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../common/errors.ts";
+import { logsInWith, repeatsClientIds } from "../../../plan/schedule/identities.ts";
+import { vuIdsOf } from "../../../plan/schedule/vu-ids.ts";
 import { stepsIn } from "../../../plan/steps.ts";
 import type { Reference } from "../../../plan/syntax/expression.ts";
 import type { Builtin, TIMESTAMP } from "../../../plan/syntax/template.ts";
@@ -51,6 +53,7 @@ export class Scope {
   /** The values of this many slots last as long as the VU. */
   readonly lastingCount: number;
   readonly #plan: Plan;
+  readonly #scenario: Scenario;
   readonly #inputs: RunInputs;
   readonly #named = new Map<string, number>();
   /** These slots hold the row that each table has given to the iteration. */
@@ -60,6 +63,7 @@ export class Scope {
 
   constructor(plan: Plan, scenario: Scenario, inputs = NO_INPUTS) {
     this.#plan = plan;
+    this.#scenario = scenario;
     this.#inputs = inputs;
     this.#declare([...(plan.setup ?? []), ...(scenario.vuSetup ?? [])]);
     this.lastingCount = this.#slotCount;
@@ -108,6 +112,7 @@ export class Scope {
       if (column >= 0 && (table.rows.length > 0 || table.file !== undefined))
         return this.#fieldReader(name, table, column);
     }
+    if (variable === "vu" && repeatsClientIds(this.#plan, this.#scenario)) return this.#uniqueVu();
     if (Object.hasOwn(READERS, variable)) return READERS[variable as Builtin];
     const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";
     throw new LoadswarmError("PLAN_INVALID", `template uses {{ ${variable} }}, which is not defined`, hint);
@@ -121,15 +126,27 @@ export class Scope {
     }
   }
 
-  #fieldReader(name: string, { rows, order, file }: DataTable, column: number): Reader {
+  /** Returns a reader of a number that starts at 0 like `vu`, but that no VU of another scenario has. */
+  #uniqueVu(): (variables: Variables) => number {
+    const index = this.#plan.scenarios.findIndex(({ name }) => name === this.#scenario.name);
+    const idOf = index < 0 ? (vu: number) => vu + 1 : vuIdsOf(this.#plan, index);
+    return ({ vu }) => idOf(vu) - 1;
+  }
+
+  #fieldReader(name: string, data: DataTable, column: number): Reader {
+    const { rows, order, file } = data;
+    // A connection logs in once, so its VU keeps the row that it logged in with.
+    const ownRow = logsInWith(this.#scenario, data) ? this.#uniqueVu() : null;
     // In sequence, rows are selected by iteration number, so the swarm as a whole reads the table in order.
-    if (order === undefined && file === undefined) return ({ row }) => rows[row % rows.length]![column];
+    if (order === undefined && file === undefined && ownRow === null)
+      return ({ row }) => rows[row % rows.length]![column];
     const { openTables } = require("../../data/tables.ts") as typeof import("../../data/tables.ts");
     const table = (this.#tables ??= openTables(this.#plan, this.#inputs.files))[name]!;
     if (!this.#rows.has(name)) this.#rows.set(name, this.newSlot());
     const slot = this.#rows.get(name)!;
     return (variables) => {
-      const row = (variables.slots[slot] ??= variables.rowOf(table, name)) as number;
+      const row = (variables.slots[slot] ??=
+        ownRow === null ? variables.rowOf(table, name) : ownRow(variables) % table.rowCount) as number;
       const text = row < 0 ? null : table.text(row, column);
       return text === null ? undefined : table.isJson(row, column) ? parseJson(text) : text;
     };

@@ -82,7 +82,9 @@ export function clientOf(policy: GuardPolicy = { loopbackOnly: true }, resolve?:
   const protocols = new Protocols(new TargetGuard(policy, resolve));
   const driver = {
     send: (request, sink) =>
-      protocols.driverOf(request.rpc ? "grpc" : request.message ? "socket" : "http").send(request, sink),
+      protocols
+        .driverOf(request.rpc ? "grpc" : request.message?.mqtt ? "mqtt" : request.message ? "socket" : "http")
+        .send(request, sink),
     close: () => protocols.close(),
   };
   const start: Client["start"] = (request) => {

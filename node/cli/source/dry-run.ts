@@ -1,0 +1,21 @@
+// Describes what `run` or `publish` would do, without an agent and without a connection.
+
+import { EXIT } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
+import { maskText, maskUrl } from "../../plan/syntax/secrets.ts";
+import type { SourceValues } from "../args/source-options.ts";
+import type { Io } from "../io.ts";
+import { describePlan, descriptionText } from "../output/describe-plan.ts";
+import { loadSource, urlOf } from "./source.ts";
+
+/** For a URL it also prints the plan, which is a start for a file. */
+export async function dryRun(source: string, values: SourceValues, io: Io): Promise<number> {
+  const { plan, basePath, document } = await loadSource(source, values, io);
+  io.stdout.write(descriptionText(maskUrl(source), describePlan(plan, basePath)));
+  if (urlOf(source) !== null) {
+    const lines = maskText(JSON.stringify(JSON.parse(document), null, 2)).split("\n");
+    io.stdout.write(`${lines.map(printable).join("\n")}\n`);
+  }
+  io.stderr.write("dry run: nothing was sent\n");
+  return EXIT.pass;
+}

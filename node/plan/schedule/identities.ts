@@ -1,0 +1,46 @@
+// Finds what a plan's logins at brokers are made of, so that an identity is unique in the run and stays with its VU.
+
+import { requestsIn } from "../steps.ts";
+import type { DataTable, MessageSettings, Plan, Scenario } from "../types.ts";
+
+const LOGIN_KEYS = ["clientId", "username", "password", "token"];
+
+/** The result is kept, because it is needed for every variable of every template. */
+function messagesOf(scenario: Scenario): readonly MessageSettings[] {
+  if (!messages.has(scenario)) {
+    const steps = requestsIn([...(scenario.vuSetup ?? []), ...scenario.flow]);
+    const all = steps.flatMap((step) => ("message" in step ? (step.message ?? []) : []));
+    const loginOf = ({ values = {} }: MessageSettings): string => JSON.stringify(LOGIN_KEYS.map((key) => values[key]));
+    messages.set(scenario, [...new Map(all.map((one) => [loginOf(one), one])).values()]);
+  }
+  return messages.get(scenario)!;
+}
+
+const messages = new WeakMap<Scenario, readonly MessageSettings[]>();
+
+function usesName(template: string, name: string): boolean {
+  return (template.match(/\{\{.*?\}\}/gs) ?? []).some((part) =>
+    part.split(/[^\w.]+/).some((word) => word.split(".")[0] === name),
+  );
+}
+
+/** Returns true if a scenario logs in with a table that would otherwise give every iteration another row. */
+export function logsInWith(scenario: Scenario, { fields, order }: DataTable): boolean {
+  if (order === "unique" || order === "per-vu") return false;
+  const logins = messagesOf(scenario).flatMap(({ values = {} }) => LOGIN_KEYS.flatMap((key) => values[key] ?? []));
+  return [...new Set(logins)].some((login) => fields.some((field) => usesName(login, field)));
+}
+
+/** Returns true if `{{ vu }}`, which starts at 0 in every scenario, would give another scenario the same client ids. */
+export function repeatsClientIds({ scenarios }: Plan, scenario: Scenario): boolean {
+  const idOf = (one: Scenario): string | undefined =>
+    messagesOf(one)
+      .find(({ mqtt }) => mqtt !== undefined)
+      ?.mqtt!.clientId?.replace(/\s/g, "");
+  const own = idOf(scenario);
+  return (
+    own !== undefined &&
+    usesName(own, "vu") &&
+    scenarios.some((other) => other.name !== scenario.name && idOf(other) === own)
+  );
+}
