@@ -323,6 +323,8 @@ interface Request {
   readonly timeoutMs: number;
   readonly checks: readonly Check[];
   readonly captures: readonly Capture[];
+  /** A step that waits for a message skips those that fail one of these tests. */
+  readonly awaited?: readonly Check[];
   /** The step's driver records these metrics besides those of every request. */
   readonly records?: Readonly<Record<string, CustomMetricType>>;
   /** Names what the first release does not know of a protocol that it has. Each completes "The plan uses …". */

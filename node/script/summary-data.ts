@@ -49,7 +49,8 @@ export interface SummaryContext {
 }
 
 const DEFAULT_TREND_STATS = ["avg", "min", "med", "max", "p(90)", "p(95)"];
-const TIME_METRIC = /^(http_req_(?!failed$)\w+|(grpc_req|group|iteration)_duration|pacing_error)$/;
+const TIME_METRIC =
+  /^(http_req_(?!failed$)\w+|(grpc_req|group|iteration|ws_session)_duration|ws_connecting|ws_ping|pacing_error)$/;
 const GROUP_SEPARATOR = "::";
 
 export function summaryData(summary: Summary, context: SummaryContext = {}): K6Summary {
@@ -107,7 +108,7 @@ function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
   if (metric.type === "gauge") return metric.noData !== true;
-  return metric.count > 0 || !["dropped_iterations", "http_reqs", "iterations"].includes(name);
+  return metric.count > 0 || !/^(?:dropped_iterations|http_reqs|iterations|ws_sessions|ws_msgs_\w+)$/.test(name);
 }
 
 /** The summary writes a selector without blanks and quotes, while a script looks it up as it wrote it. */

@@ -70,6 +70,8 @@ export interface PreparedRequest {
   readonly expectedCodes?: readonly number[] | undefined;
   /** The settings of a step that is no plain HTTP request, with all templates rendered. */
   readonly message?: MessageSettings;
+  /** The built-in HTTP clients pass each piece of a successful response's body to this, and keep none. */
+  readonly onBody?: (exchange: Exchange, bytes: Buffer, from: number, to: number) => void;
 }
 
 /** The durations of the phases of opening a connection. */
@@ -153,6 +155,8 @@ export interface Exchange {
 export interface DriverSeries {
   add(metric: string, amount: number): void;
   observe(metric: string, value: number): void;
+  /** Adds bytes that belong to no request to `data_sent` and `data_received`. */
+  traffic(bytesSent: number, bytesReceived: number): void;
 }
 
 export interface Sink {
@@ -168,6 +172,8 @@ export interface Sink {
   onSkipped?(): void;
   /** The driver calls this exactly once for a request that was not aborted, possibly before `send` returns. */
   onSettled(exchange: Exchange): void;
+  /** Returns true if the exchange's body is a message that the step waits for. */
+  matches?(exchange: Exchange): boolean;
   /** The driver asks this just before it writes a delayed request, such as one that had to connect first. */
   mayBegin(): boolean;
   /**
@@ -192,6 +198,8 @@ export interface Driver {
    * Releases the resources of VUs that have moved to another thread or agent. Drivers without per-VU state omit this.
    */
   forget?(scenarioKey: string, vus: readonly number[]): void;
+  /** Closes what a VU has opened for one iteration. */
+  endIteration?(scenarioKey: string, vu: number): void;
   /** Sends a request. A caller that has just read the monotonic clock can pass `nowMs` to save another read. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call;
   /** Closes all connections immediately. */

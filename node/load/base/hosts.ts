@@ -10,7 +10,7 @@ export interface Address {
 }
 
 export function isOverTls({ protocol }: URL): boolean {
-  return protocol === "https:" || protocol === "tls:" || protocol === "mqtts:";
+  return protocol === "https:" || protocol === "wss:" || protocol === "tls:" || protocol === "mqtts:";
 }
 
 export function addressOf(url: URL): Address {

@@ -151,7 +151,8 @@ export class CompiledRequest {
 }
 
 function evaluationOf(step: RequestStep, scope: Scope): Evaluation {
-  if (step.checks.length + step.captures.length === 0 && step.failOn === undefined) return NO_EVALUATION;
+  if (step.checks.length + step.captures.length === 0 && (step.failOn ?? step.awaited) === undefined)
+    return NO_EVALUATION;
   return (require("./checks/checks.ts") as typeof import("./checks/checks.ts")).compileEvaluation(step, scope);
 }
 
@@ -207,13 +208,13 @@ function compileUrl(
   compile: Compile,
   base: string | undefined,
 ): Rendering<Destination> {
-  if (base === undefined) throw new LoadswarmError("PLAN_INVALID", "plan has no target", "Add `target`.");
   const url = compile(source, inUrl);
   // A URL written as a path stays a path. It is appended to the base rather than resolved, so a value that turns it
   // into `//host` cannot change the origin.
   const isPath = /^\/(?![/\\])/.test(source);
+  if (isPath && base === undefined) throw new LoadswarmError("PLAN_INVALID", "plan has no target", "Add `target`.");
   const locate = (text: string): Destination => {
-    if (isPath && PLAIN_PATH.test(text)) return { origin: base, path: text };
+    if (isPath && PLAIN_PATH.test(text)) return { origin: base!, path: text };
     const parsed = isPath ? URL.parse(base + text) : URL.parse(text, base);
     return parsed === null ? NOWHERE : { origin: parsed.origin, path: parsed.pathname + parsed.search };
   };

@@ -13,13 +13,20 @@ export class Protocols implements DriverHost {
   readonly users = new UserPools();
   readonly #drivers = new Map<Protocol, Drivers[Protocol]>();
 
+  /** These drivers keep something for one iteration. */
+  readonly #ofIterations: Driver[] = [];
+
   constructor(guard: TargetGuard, counts = new OpenCount()) {
     this.guard = guard;
     this.counts = counts;
   }
 
   driverOf<P extends Protocol>(protocol: P): Drivers[P] {
-    if (!this.#drivers.has(protocol)) this.#drivers.set(protocol, rowOf(protocol).loadDriver(this));
+    if (!this.#drivers.has(protocol)) {
+      const driver = rowOf(protocol).loadDriver(this);
+      this.#drivers.set(protocol, driver);
+      if (driver.endIteration !== undefined) this.#ofIterations.push(driver);
+    }
     return this.#drivers.get(protocol) as Drivers[P];
   }
 
@@ -37,8 +44,9 @@ export class Protocols implements DriverHost {
   }
 
   /** Closes the connections that last for one iteration. None of the iteration's requests may be in flight. */
-  endIteration(context: { readonly run: string; readonly scenario: number }, vu: number): void {
-    if (this.users.hasIterationPools) this.users.endIteration(`${context.run}/${context.scenario}`, vu);
+  endIteration(scenarioKey: string, vu: number): void {
+    if (this.users.hasIterationPools) this.users.endIteration(scenarioKey, vu);
+    for (let i = 0; i < this.#ofIterations.length; i++) this.#ofIterations[i]!.endIteration!(scenarioKey, vu);
   }
 
   /** Closes the per-VU connections of a run that has ended. */

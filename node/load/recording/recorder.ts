@@ -142,6 +142,13 @@ export class Recorder {
     this.#words[2 * slot + VERSION]!++;
   }
 
+  /** Adds bytes that belong to no request, such as those of pushed messages. */
+  traffic(slot: number, bytesSent: number, bytesReceived: number): void {
+    this.#numbers[slot + SENT]! += bytesSent;
+    this.#numbers[slot + RECEIVED]! += bytesReceived;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
   /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
   timings(slot: number, durationMs: number, latencyMs: number, waitingMs: number): void {
     // Clock rounding can make a duration slightly negative.

@@ -32,11 +32,14 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/experimental/streams": (vu) =>
     (require("./experimental/streams.ts") as typeof import("./experimental/streams.ts")).createStreamsModule(vu.loop),
   "k6/experimental/webcrypto": (vu) => ({ crypto: webCryptoOf(vu) }),
+  "k6/experimental/websockets": (vu) => vu.require("k6/websockets")["default"] as object,
   "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
   "k6/http": httpModule,
   "k6/metrics": metricsModule,
   "k6/secrets": secretsModule,
   "k6/timers": timersModule,
+  "k6/websockets": (vu) => (require("./ws/websockets.ts") as typeof import("./ws/websockets.ts")).websocketsModule(vu),
+  "k6/ws": (vu) => (require("./ws/ws.ts") as typeof import("./ws/ws.ts")).wsModule(vu),
 };
 
 export const BUILTINS: Builtins = {

@@ -103,7 +103,7 @@ export function andThen(
 }
 
 /** The generator yields the result of each call that may block, and is given its value. */
-export type Steps = Generator<unknown, unknown, unknown>;
+export type Steps<Result = unknown> = Generator<unknown, Result, unknown>;
 
 /** Runs the steps, synchronously until one of them blocks. */
 export function resume(steps: Steps): unknown {

@@ -11,11 +11,14 @@ const NAMES = [
   "k6/experimental/fs",
   "k6/experimental/streams",
   "k6/experimental/webcrypto",
+  "k6/experimental/websockets",
   "k6/html",
   "k6/http",
   "k6/metrics",
   "k6/secrets",
   "k6/timers",
+  "k6/websockets",
+  "k6/ws",
 ] as const;
 
 export type BuiltInModule = (typeof NAMES)[number];

@@ -110,6 +110,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     return this.#context.gate.isOpen();
   }
 
+  matches(exchange: Exchange): boolean {
+    return this.#operation!.evaluation.matches?.(exchange, this) ?? true;
+  }
+
   onHop(request: PreparedRequest, exchange: Exchange): void {
     this.#context.observer?.onHop?.(request, exchange);
   }

@@ -38,6 +38,8 @@ export interface Evaluation {
    */
   isExpected(exchange: Exchange): boolean;
   evaluate(exchange: Exchange, sink: EvaluationSink): void;
+  /** Returns true if a message passes the step's `awaited` tests. Nothing is recorded. */
+  matches?(exchange: Exchange, sink: EvaluationSink): boolean;
   /** Returns the value that a check found in a complete response. It parses the response again, so it is slow. */
   actualOf(check: number, exchange: Exchange): string;
 }

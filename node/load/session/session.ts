@@ -6,7 +6,7 @@ import { monotonicMs } from "../base/clock.ts";
 import type { Cookies, Exchange, PreparedRequest } from "../base/driver.ts";
 import { CookieJar } from "../protocols/http/cookies.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
-import type { SessionContext } from "./context.ts";
+import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { Operation } from "./operation.ts";
 
 /** This tells why a request cannot or must not be sent. */
@@ -26,6 +26,7 @@ export interface Unsendable {
 export class Session implements CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
+  readonly #scenarioKey: string;
   #calls: SessionCall[] = [];
   #cookies: CookieJar | null = null;
   #startMs = Number.NaN;
@@ -41,6 +42,7 @@ export class Session implements CallOwner {
   constructor(context: SessionContext, vu: number) {
     this.context = context;
     this.vu = vu;
+    this.#scenarioKey = scenarioKeyOf(context);
     if (context.resources !== undefined) context.arena.series.conceal(context.resources.secrets);
   }
 
@@ -105,14 +107,14 @@ export class Session implements CallOwner {
   /** Counts the iteration as completed. All of its calls must have ended. */
   complete(endMs: number): void {
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
-    this.context.protocols.endIteration(this.context, this.vu);
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
 
   /** Ends the iteration immediately. A request in flight counts as unanswered, even if it has no connection yet. */
   interrupt(): void {
     this.abortCalls();
     this.context.arena.interrupted(this.context.scenario);
-    this.context.protocols.endIteration(this.context, this.vu);
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
 
   onUnread(caller: Caller, { endMs }: Exchange): void {
@@ -124,7 +126,7 @@ export class Session implements CallOwner {
     const { arena, scenario, targets, intervalOf } = this.context;
     this.abortCalls();
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
-    this.context.protocols.endIteration(this.context, this.vu);
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
     caller.onCutShort(monotonicMs(), true, reason);
   }
 

@@ -7,6 +7,11 @@ export function httpOriginsOf(targets: readonly string[]): ReadonlySet<string> {
   return new Set(targets.filter(isHttpTarget).map((target) => new URL(target).origin));
 }
 
+/** The steps of HTTP and WebSocket have URLs, whose origins leave out a default port. */
+function originOf(target: string): string {
+  return /^(?:http|ws)s?:/.test(target) ? new URL(target).origin : target;
+}
+
 export interface TargetList {
   has(origin: string): boolean;
   indexOf(origin: string): number;
@@ -23,7 +28,7 @@ export class Targets implements TargetList {
 
   constructor(targets: readonly string[]) {
     this.#targets = targets;
-    this.#origins = new Set([...httpOriginsOf(targets), ...targets.filter((target) => !isHttpTarget(target))]);
+    this.#origins = new Set(targets.map(originOf));
   }
 
   has(origin: string): boolean {
@@ -37,7 +42,7 @@ export class Targets implements TargetList {
   indexOf(origin: string): number {
     return Math.max(
       0,
-      this.#targets.findIndex((one) => one === origin || one.startsWith(`${origin}/`)),
+      this.#targets.findIndex((one) => originOf(one) === origin || one.startsWith(`${origin}/`)),
     );
   }
 }

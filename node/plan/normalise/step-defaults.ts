@@ -1,8 +1,8 @@
 // Gives a step the keys of `defaults` that it lacks.
 
 import { LIMITS } from "../defaults.ts";
-import { METHODS } from "../protocols/http.ts";
 import type { Written } from "../protocols/protocol.ts";
+import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap, present } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
@@ -105,7 +105,7 @@ function check({ templates, path }: Entry, variables: KnownVariables): void {
 
 function hasOwn(step: Written, { key, name }: Entry): boolean {
   if (key === "query") {
-    const url = step[present(step, METHODS)[0]!] as string;
+    const url = step[present(step, definitionOf(step)!.keys)[0]!] as string;
     return new URLSearchParams(url.split("?")[1]).has(name) || Object.hasOwn(step["query"] ?? {}, name);
   }
   const lower = name.toLowerCase();

@@ -159,7 +159,7 @@ function methodOf(step: Written): string {
 }
 
 /** Truncates a URL for use in a step name. Step names become metric labels, which should not hold long queries. */
-function shortened(url: string): string {
+export function shortened(url: string): string {
   return url.length > 150 ? `${url.slice(0, 147)}...` : url;
 }
 

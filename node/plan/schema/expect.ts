@@ -114,15 +114,17 @@ export const CHECKS = {
   ),
 };
 
-export const EXPECT = struct("Checks on the response. Each entry is counted as a separate check.", {
-  status: optional(
-    choice(
-      "The expected status code, a list of accepted codes, or a map such as `{ lt: 400 }` or `{ not: 500 }`. Any " +
-        "other status also fails the request.",
-      [statusCode, statusCodes, STATUS_MATCHER],
-      (input) => (Array.isArray(input) ? statusCodes : isMap(input) ? STATUS_MATCHER : statusCode),
-    ),
+export const EXPECTED_STATUS = optional(
+  choice(
+    "The expected status code, a list of accepted codes, or a map such as `{ lt: 400 }` or `{ not: 500 }`. Any " +
+      "other status also fails the request.",
+    [statusCode, statusCodes, STATUS_MATCHER],
+    (input) => (Array.isArray(input) ? statusCodes : isMap(input) ? STATUS_MATCHER : statusCode),
   ),
+);
+
+export const EXPECT = struct("Checks on the response. Each entry is counted as a separate check.", {
+  status: EXPECTED_STATUS,
   json: CHECKS.json,
   body: CHECKS.body,
   bodySize: CHECKS.bodySize,

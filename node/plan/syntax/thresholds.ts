@@ -55,7 +55,16 @@ export const BY_SCENARIO_ONLY: readonly string[] = [
   "http_req_receiving",
 ];
 
-/** Only scripts have these metrics of k6. */
+/** WebSocket connections have these metrics of k6, in plans and in scripts. */
+export const WS_METRICS = {
+  ws_sessions: "counter",
+  ws_connecting: "trend",
+  ws_session_duration: "trend",
+  ws_msgs_sent: "counter",
+  ws_msgs_received: "counter",
+} as const;
+
+/** Every script has these metrics of k6. */
 export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ["group_duration", "trend"],
   ["vus", "gauge"],
@@ -75,7 +84,7 @@ export const ITERATION_FAILED = "iteration_failed";
 export const METRIC_NAME = /^[A-Za-z_]\w{0,127}$/;
 
 /** Matches the metrics of k6 that a plan without a script does not measure. */
-const NOT_MEASURED = /^(group_duration|vus(_max)?|(ws|grpc)_\w+)$/;
+const NOT_MEASURED = /^(group_duration|vus(_max)?|ws_ping|grpc_\w+)$/;
 
 export const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {
   trend: ["avg", "min", "med", "max", "p(N)"],
@@ -111,6 +120,9 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
     if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe`);
     if (Object.hasOwn(LEDGER_METRICS, metric))
       return bad(`${metric} is measured only if the plan has a subscribe step`);
+    const [, key] = /^(ws(?!_ping)|sse)_/.exec(metric) ?? [];
+    if (key !== undefined && declared?.keys().some((name) => name.startsWith(`${key}_`)) !== true)
+      return bad(`${metric} is measured only if the plan has a step with the key ${key}`);
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);
     const names = [...Object.keys(METRICS), ...(declared?.keys() ?? [])];
     return bad(`must be one of ${names.join(", ")}, but is ${metric}${didYouMean(metric, names)}`);

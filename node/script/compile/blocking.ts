@@ -5,6 +5,7 @@
 export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
   k6: ["sleep"],
   "k6/http": ["batch", "del", "get", "head", "options", "patch", "post", "put", "request"],
+  "k6/ws": ["connect"],
 };
 
 /** The methods of k6's objects that block. They are known by name alone, whatever their receiver is. */
@@ -39,9 +40,4 @@ export const PLAIN_METHODS: ReadonlySet<string> = new Set([
 ]);
 
 /** The modules of k6 that are planned. Each leaves this list when it enters the table of built-in modules. */
-export const PLANNED_MODULES: readonly string[] = [
-  "k6/ws",
-  "k6/websockets",
-  "k6/experimental/websockets",
-  "k6/net/grpc",
-];
+export const PLANNED_MODULES: readonly string[] = ["k6/net/grpc"];

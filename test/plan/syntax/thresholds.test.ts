@@ -58,7 +58,7 @@ for (const [text, expected] of [
 for (const [text, reason] of [
   ["http_req_duraton", /did you mean http_req_duration/],
   ["grpc_streams", /not measured/],
-  ["ws_connecting", /not measured/],
+  ["ws_connecting", /only if the plan has a step with the key ws/],
   ["toString", /must be one of/],
   ["", /must be a metric/],
   ["http_reqs{", /must be a metric/],

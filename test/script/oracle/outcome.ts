@@ -36,7 +36,8 @@ const DECOMPRESSORS = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecomp
 const IGNORED_HEADERS = new Set(["connection", ":method", ":path", ":scheme"]);
 
 /** These metrics depend on the clock or on the bytes of the default user agent, or only one tool has them. */
-const UNCOMPARED_METRICS = /^(data_|vus|pacing_error|iteration_duration|group_duration|http_req_(?!failed))/;
+const UNCOMPARED_METRICS =
+  /^(data_|vus|pacing_error|iteration_duration|group_duration|ws_(?!msgs|sessions)|http_req_(?!failed))/;
 
 export async function outcomeOf(name: string, tool: Tool) {
   const source = readFileSync(join(SCRIPTS, name), "utf8");

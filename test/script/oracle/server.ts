@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { createSecureServer } from "node:http2";
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { acceptWebSockets } from "../../support/servers/websocket.ts";
 
 const PAGE = readFileSync(new URL("./scripts/data/page.html", import.meta.url));
 const SHOP = readFileSync(new URL("./scripts/data/shop.json", import.meta.url));
@@ -71,6 +72,10 @@ export async function startServer() {
     createServer({ keepAliveTimeout: 60_000 }, handle),
     createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true }, handle),
   ];
+  // The key of a handshake is random.
+  const record = ({ method, url, headersDistinct }) =>
+    received.push({ method, url, headers: { ...headersDistinct, "sec-websocket-key": [] }, body: Buffer.alloc(0) });
+  for (const server of servers) acceptWebSockets(server, record);
   for (const server of servers) server.on("connection", (socket) => sockets.add(socket)).listen(0, "127.0.0.1");
   await Promise.all(servers.map((server) => once(server, "listening")));
   const [port, tlsPort] = servers.map((server) => server.address().port);

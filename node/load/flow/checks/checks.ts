@@ -48,6 +48,7 @@ class StepEvaluation implements Evaluation {
   readonly #step: RequestStep;
   readonly #checks: readonly CompiledCheck[];
   readonly #captures: readonly CompiledCapture[];
+  readonly #awaited: readonly CheckTest[];
   /** The conditions come last among the checks, from this position on. */
   readonly #firstCondition: number;
 
@@ -76,6 +77,7 @@ class StepEvaluation implements Evaluation {
       fallback: capture.fallback,
       failure: ends("capture", capture.isStrict) ? `the capture ${capture.variable} found nothing` : null,
     }));
+    this.#awaited = (step.awaited ?? []).map((check) => compileCheck(check, scope));
     this.#firstCondition = checks.filter(({ kind }) => kind !== "condition").length;
   }
 
@@ -88,6 +90,12 @@ class StepEvaluation implements Evaluation {
     const ofCaptures = this.#capture(response, receiver, sink);
     const ofConditions = this.#check(this.#firstCondition, this.#checks.length, response, variables, sink);
     receiver?.onEvaluated(ofOutcome ?? ofChecks ?? ofCaptures ?? ofConditions);
+  }
+
+  matches(exchange: Exchange, sink: EvaluationSink): boolean {
+    const variables = (sink.caller as Receiver | undefined)?.variables ?? NO_VARIABLES;
+    const response = new ParsedResponse(exchange);
+    return this.#awaited.every((passes) => passes(response, variables));
   }
 
   actualOf(check: number, exchange: Exchange): string {

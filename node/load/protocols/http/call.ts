@@ -105,6 +105,11 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   /** Takes a piece of the response body. Returns false if the response exceeds a size limit. */
   protected acceptBody(bytes: Buffer, from: number, to: number): boolean {
+    const { onBody } = this.request;
+    if (onBody !== undefined && this.status < 300) {
+      onBody(this, bytes, from, to);
+      return true;
+    }
     if (this.request.keepBody) {
       this.#body ??= new KeptBody();
       if (!this.#body.append(bytes, from, to)) return false;

@@ -1,7 +1,21 @@
-// Tells the load engine how to run sse steps.
+// Tells the load engine how to run steps that read server-sent events.
 
-import { type Row, messageRow } from "../row.ts";
+import { createRequire } from "node:module";
+import type { Row } from "../row.ts";
 
-export const ROW: Row<"sse"> = messageRow(() => {
-  throw new Error("sse has no driver");
-});
+const require = createRequire(import.meta.url);
+
+export const ROW: Row<"sse"> = {
+  hasHttpUrl: true,
+  usesCookies: true,
+  compile({ message }, { http }) {
+    // Only the built-in clients pass a body on while it arrives.
+    const settings = {
+      message,
+      ...(http === null ? {} : { http: { ...http, client: "own", pipelining: 1 } as const }),
+    };
+    return { settingsOf: () => settings };
+  },
+  loadDriver: (host) => new (require("./driver.ts") as typeof import("./driver.ts")).SseDriver(host.driverOf("http")),
+  warmUp: null,
+};

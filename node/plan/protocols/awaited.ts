@@ -1,0 +1,23 @@
+// Converts the tests with which a step picks the message or the event that it waits for.
+
+import { isMap } from "../syntax/schema-kit.ts";
+import type { RequestStep } from "../types.ts";
+import { checksOf, type ExpectOptions } from "./checks.ts";
+import type { PlacedTemplate, Written } from "./protocol.ts";
+
+/** `tests` is the map that may have the keys `json` and `body`, which are written as under `expect`. */
+export function awaitedOf(name: string, tests: unknown): Pick<RequestStep, "awaited"> {
+  const { json, body } = (isMap(tests) ? tests : {}) as ExpectOptions;
+  const awaited = checksOf(name, { ...(json && { json }), ...(body && { body }) });
+  return awaited.length === 0 ? {} : { awaited };
+}
+
+/** Returns the values that the tests under `key` compare with. A regular expression is no template. */
+export function templatesOfAwaited(step: Written, key: string): PlacedTemplate[] {
+  const within = (value: unknown): string[] => {
+    if (typeof value !== "object" || value === null) return typeof value === "string" ? [value] : [];
+    return Object.entries(value).flatMap(([name, each]) => (name === "regex" ? [] : within(each)));
+  };
+  const tests = isMap(step[key]) ? step[key] : {};
+  return ["json", "body"].flatMap((part) => within(tests[part]).map((text): PlacedTemplate => [[key, part], text]));
+}

@@ -1,0 +1,66 @@
+// Checks the frames that the client writes and reads against those of the `ws` library.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { Receiver, Sender } from "ws";
+import { FrameReader } from "../../../../node/load/protocols/ws/frame-reader.ts";
+import { BINARY, frameOf, PING } from "../../../../node/load/protocols/ws/frames.ts";
+import { forSeeds } from "../../../support/random.ts";
+
+const bytesOf = (random, length) => Buffer.alloc(length, String(random.next()));
+const lengthOf = (random) => random.pick([0, 1, 2, 3, 125, 126, 127, 65_535, 65_536, random.integer(0, 400)]);
+const frame = (opcode, data, fin = true) => Buffer.concat(Sender.frame(data, { opcode, fin, mask: false }));
+
+/** Feeds the stream in random pieces through one buffer, as a socket does. */
+function read(stream, random) {
+  const seen = [];
+  const reader = new FrameReader({
+    onFrame: (flags, bytes, from, to) => seen.push([flags, Buffer.from(bytes.subarray(from, to))]),
+    onViolation: (code, flaw) => seen.push([code, flaw]),
+  });
+  const buffer = Buffer.alloc(40_000);
+  for (let at = 0; at < stream.length;) {
+    const length = stream.copy(buffer, 0, at, at + random.pick([1, 2, 7, 300, 40_000]));
+    reader.read(buffer, 0, length);
+    buffer.fill(0xee, 0, length);
+    at += length;
+  }
+  return seen;
+}
+
+it("a server reads each frame of the client as it was given", () => {
+  forSeeds(100, (random) => {
+    const payload = bytesOf(random, lengthOf(random));
+    const seen = [];
+    new Receiver({ isServer: true }).on("message", (data) => seen.push(data)).write(frameOf(BINARY, payload));
+    assert.deepEqual(seen, [payload]);
+  });
+});
+
+it("messages are read whole, however they are fragmented, mixed with pings and split", () => {
+  forSeeds(100, (random) => {
+    const [frames, expected] = [[], []];
+    for (let messages = random.integer(1, 5); messages > 0; messages--) {
+      const opcode = random.integer(1, 2);
+      const parts = Array.from({ length: random.integer(1, 3) }, () => bytesOf(random, lengthOf(random)));
+      for (const [i, part] of parts.entries()) {
+        if (random.next() < 0.3) {
+          expected.push([PING, bytesOf(random, random.integer(0, 125))]);
+          frames.push(frame(PING, expected.at(-1)[1]));
+        }
+        frames.push(frame(i === 0 ? opcode : 0, part, i === parts.length - 1));
+      }
+      expected.push([opcode, Buffer.concat(parts)]);
+    }
+    assert.deepEqual(read(Buffer.concat(frames), random), expected);
+  });
+});
+
+it("an invalid frame is reported once, and nothing after it", () => {
+  const flawed = ["8181", "c100", "8300", "0900", "897e0080", "8000", "01000100", "827f0000000100000000"];
+  forSeeds(40, (random, seed) => {
+    const hex = flawed[seed % flawed.length];
+    const codes = read(Buffer.from(`810161${hex}810162`, "hex"), random).map(([code]) => code);
+    assert.deepEqual(codes, [1, hex.startsWith("827f") ? 1009 : 1002], hex);
+  });
+});
