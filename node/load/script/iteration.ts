@@ -46,9 +46,10 @@ export class ScriptIteration implements Iteration, Listener {
     this.#startMs = startMs;
     seat.session.begin(intendedMs, startMs);
     seat.scope.script.counts.vusActive++;
-    if (seat.vu !== null) return this.#run(seat.vu);
-    this.#running = seat.createVu();
-    this.#running.init(this);
+    if (seat.vu !== null) this.#run(seat.vu);
+    else (this.#running = seat.createVu()).init(this);
+    // The executor leaves a VU whose iteration ended at once to its next turn, which may be far off.
+    if (this.#state === "ended") seat.scope.context.gate.wake();
   }
 
   interrupt(): void {

@@ -78,6 +78,13 @@ test("an iteration does not wait for a promise that nothing can settle", async (
   assert.equal(script.ledger().completed, 1);
 });
 
+test("an iteration that ends at once asks for the turn in which its VU starts the next", async () => {
+  let wakes = 0;
+  using script = await load(`export default () => {};`, { gate: { wake: () => wakes++ } });
+  script.start();
+  assert.deepEqual([script.ledger().completed, wakes], [1, 1]);
+});
+
 test("a loop that never waits for the target can still be interrupted", async () => {
   for (const body of [
     "sleep(0)",
