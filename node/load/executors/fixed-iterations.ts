@@ -191,7 +191,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs)) return this.#start(user, startMs);
     // A VU with no work left is queued too, so that the next turn can detect that the scenario has finished.
     this.#ready.add(user);
-    if (!this.#starting) gate.wake();
+    // An iteration that ended at once may have been started outside a turn, by the end of the one before it.
+    gate.wake();
   }
 
   /** Returns why the remaining iterations are dropped. An end before maxDuration means that the run was stopped. */

@@ -332,6 +332,7 @@ export class VusLoad implements ScenarioLoad {
       return this.#start(user, nowMs, startMs);
     }
     this.#makeReady(user);
-    if (!this.#starting) gate.wake();
+    // An iteration that ended at once may have been started outside a turn, by the end of the one before it.
+    gate.wake();
   }
 }
