@@ -9,6 +9,7 @@ import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
 import { COMMON } from "./args/common-options.ts";
 import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
+import { isScriptFile } from "./args/script-options.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Io } from "./io.ts";
 import { guarded } from "./output/guarded-stream.ts";
@@ -80,8 +81,20 @@ async function dispatch<N extends CommandName>(name: N, argv: readonly string[],
     io.stdout.write(commandHelp(name, commandSpec, COMMON));
     return EXIT.pass;
   }
+  using _spares =
+    name === "run" ? await spareThreadsFor({ values, positionals, io } as unknown as Invocation<"run">) : null;
   const { command } = await LOADERS[name]();
-  return command({ values, positionals, io });
+  return await command({ values, positionals, io });
+}
+
+/** The load threads of a solo run start now, because they take as long to load as the command itself. */
+async function spareThreadsFor({ values, positionals }: Invocation<"run">): Promise<Disposable | null> {
+  if (values.agents > 1 || isScriptFile(positionals[0]!)) return null;
+  const [{ usableCores }, { startSpareThreads }] = await Promise.all([
+    import("../agent/config/cores.ts"),
+    import("../load/threads/spawn.ts"),
+  ]);
+  return startSpareThreads(Math.min(values.workers ?? Infinity, usableCores()));
 }
 
 function unknownCommand(name: string): LoadswarmError {

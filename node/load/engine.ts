@@ -14,12 +14,12 @@ import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";
+import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
-import { type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export { phaseTimeoutMs } from "./threads/phase.ts";
-export type { SpawnWorker } from "./threads/thread-pool.ts";
+export type { SpawnWorker } from "./threads/spawn.ts";
 
 export interface EngineOptions extends EngineListener {
   /** The id of this agent, which is put into its snapshots. */

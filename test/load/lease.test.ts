@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import type { Worker } from "node:worker_threads";
-import { spawnThread } from "../../node/load/threads/thread-pool.ts";
+import { spawnThread } from "../../node/load/threads/spawn.ts";
 import { DROP_REASONS } from "../../node/metrics/results.ts";
 import type { Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Step } from "../../node/plan/types.ts";

@@ -4,8 +4,6 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
-import { junit } from "../../summary/junit.ts";
-import { summaryText } from "../../summary/text.ts";
 import { type Io, wantsColour } from "../io.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
@@ -29,8 +27,8 @@ export interface OutputOptions extends OutputFiles {
 
 const FORMATS = {
   json: (summary) => printableLines(`${JSON.stringify(summary, null, 2)}\n`),
-  junit,
-  // The HTML renderer is imported on demand, so that it does not delay the start of a run.
+  // The renderers are imported on demand, so that they do not delay the start of a run.
+  junit: async (summary) => (await import("../../summary/junit.ts")).junit(summary),
   html: async (summary, listsAll) => (await import("../../summary/page.ts")).summaryPage(summary, null, listsAll),
   csv: async (summary) => (await import("../../summary/csv.ts")).csv(summary),
   markdown: async (summary) => (await import("../../summary/markdown.ts")).markdown(summary),
@@ -69,6 +67,7 @@ export function checkOutputs(options: OutputOptions, inputs: readonly string[], 
 /** Writes the text summary and each requested format, even if some fail. @throws LoadswarmError OUTPUT_FAILED */
 export async function writeOutputs(whole: Summary, options: OutputOptions, io: Io): Promise<void> {
   const summary = options["no-samples"] ? withoutSamples(whole) : whole;
+  const { summaryText } = await import("../../summary/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map((output) => ({

@@ -16,7 +16,8 @@ import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
 import type { Notice } from "./messages.ts";
 import { Precision } from "./precision.ts";
-import { ThreadPool, type SpawnWorker, spawnThread } from "./thread-pool.ts";
+import { type SpawnWorker, spawnThread } from "./spawn.ts";
+import { ThreadPool } from "./thread-pool.ts";
 
 export interface ThreadEngineOptions extends EngineListener {
   readonly member: string;

@@ -1,11 +1,12 @@
 // Starts and watches the load threads of an agent, and replaces a thread that crashes or hangs.
 
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../common/errors.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { OpenCount, type OpenCounts } from "../base/open-count.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
+import type { SpawnWorker } from "./spawn.ts";
 import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
@@ -13,24 +14,8 @@ const RESPAWN_INTERVAL_MS = 1000;
 /** `prepare` rejects if the threads in one slot crash this many times before any of them becomes ready. */
 const MAX_STARTUP_CRASHES = 3;
 
-/**
- * The size of a load thread's young generation in MB, which is three times a semi-space of 4 MB. A request's garbage is
- * dead a thousand requests later, so this suffices. By default V8 gradually grows a semi-space to 16 MB, so a thread
- * appears to leak for its first 15 minutes and holds 25 MB more. With a smaller value, the objects of requests in
- * flight would be copied twice.
- */
-const YOUNG_GENERATION_MB = 12;
-
 const FLOW_HUNG = "it hung; check whether the regular expression of a capture backtracks endlessly";
 const SCRIPT_HUNG = "the script ran for 5 s or more without waiting for anything; look for an endless loop";
-
-/** Creates a load thread. */
-export type SpawnWorker = (settings: WorkerSettings) => Worker;
-
-export function spawnThread(settings: WorkerSettings): Worker {
-  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
-  return new Worker(new URL("./thread.mjs", import.meta.url), { workerData: settings, name: "load", resourceLimits });
-}
 
 /** A position in the pool. The slot persists when its thread is replaced. */
 interface Slot {

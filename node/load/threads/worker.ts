@@ -1,7 +1,8 @@
 // A load thread sleeps until iterations are due, starts them, and records their results in the run's arena.
 
+import { once } from "node:events";
 import { flushCompileCache } from "node:module";
-import { parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
@@ -30,26 +31,19 @@ const MAX_SLEEP_MS = 60_000;
 const COLLECT_AFTER_MS = 500;
 
 const port = parentPort!;
-const {
-  clockBaseMs,
-  clock: memory,
-  guard,
-  pulse,
-  connections,
-  index,
-  alarms,
-  runsScripts,
-} = workerData as WorkerSettings;
+// A script is never run for a warm-up, so its threads save the time to load that code. A spare thread runs no scripts.
+const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
+const [runners, warmups] = await Promise.all([
+  loadRunners(runsScripts),
+  runsScripts ? null : import("./warmup/warmup-run.ts"),
+  runsScripts ? null : warmUpClient(),
+]);
+const settings: WorkerSettings = settingsPort === undefined ? workerData : (await once(settingsPort, "message"))[0];
+const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } = settings;
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
-// A script is never run for a warm-up, so its threads save the time to load that code.
-const [runners, warmups] = await Promise.all([
-  loadRunners(runsScripts === true),
-  runsScripts ? null : import("./warmup/warmup-run.ts"),
-  runsScripts ? null : warmUpClient(),
-]);
 
 const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();

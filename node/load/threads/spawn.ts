@@ -1,0 +1,47 @@
+// Creates load threads. A command that will need them can start them before it has loaded the rest of the program, so
+// that both load their modules at the same time. This file therefore imports nothing large.
+
+import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
+import type { WorkerSettings } from "./messages.ts";
+
+/**
+ * The size of a load thread's young generation in MB, which is three times a semi-space of 4 MB. A request's garbage is
+ * dead a thousand requests later, so this suffices. By default V8 gradually grows a semi-space to 16 MB, so a thread
+ * appears to leak for its first 15 minutes and holds 25 MB more. With a smaller value, the objects of requests in
+ * flight would be copied twice.
+ */
+const YOUNG_GENERATION_MB = 12;
+
+/** Creates a load thread. */
+export type SpawnWorker = (settings: WorkerSettings) => Worker;
+
+/** Each of these threads waits for its settings on its port. */
+const spares: { readonly thread: Worker; readonly port: MessagePort }[] = [];
+
+export function spawnThread(settings: WorkerSettings): Worker {
+  const spare = spares.pop();
+  // A thread that has exited has the id -1.
+  if (spare === undefined || spare.thread.threadId < 0) return create(settings, []);
+  spare.port.postMessage(settings);
+  return spare.thread;
+}
+
+/** Starts threads that `spawnThread` hands out later. The result ends those that were not needed. */
+export function startSpareThreads(count: number): Disposable {
+  for (let i = 0; i < count; i++) {
+    const { port1: port, port2: settingsPort } = new MessageChannel();
+    // The thread that replaces a failed spare fails in the same way, and the pool reports that.
+    spares.push({ thread: create({ settingsPort }, [settingsPort]).on("error", () => {}), port });
+  }
+  return { [Symbol.dispose]: () => spares.splice(0).forEach(({ thread }) => void thread.terminate()) };
+}
+
+function create(workerData: object, transferList: MessagePort[]): Worker {
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
+  return new Worker(new URL("./thread.mjs", import.meta.url), {
+    workerData,
+    transferList,
+    name: "load",
+    resourceLimits,
+  });
+}
