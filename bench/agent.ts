@@ -15,6 +15,7 @@ const MAIN = fileURLToPath(new URL("../node/main.ts", import.meta.url));
  */
 const ENVIRONMENT = {
   ...process.env,
+  LOADSWARM_HISTORY_RUNS: "0",
   MALLOC_MMAP_THRESHOLD_: "32768",
   NODE_COMPILE_CACHE: fileURLToPath(new URL("../node_modules/.cache/node", import.meta.url)),
 };

@@ -76,6 +76,11 @@ allowScripts: false
 # Plans and scripts can read the keys of the Secret with this name. It must not be the one in "secrets".
 runSecrets: ""
 
+# Finished runs are stored in the pods, and are lost if all pods that hold one are deleted at once. To keep them even
+# then, name an existing PersistentVolumeClaim with the access mode ReadWriteMany.
+history:
+  claim: ""
+
 # With this, the API is open to those who have a token, behind the Service loadswarm-api.
 api:
   enabled: false

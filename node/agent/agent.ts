@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
-import type { RunState, SwarmEvent } from "../core/events.ts";
+import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
@@ -28,6 +28,7 @@ import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
 import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
+import type { History } from "./history/history.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
@@ -47,6 +48,7 @@ import {
   unexpected,
   unknownRun,
 } from "./refusals.ts";
+import type { RunView } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
@@ -60,6 +62,8 @@ const START_LEAD_MS = 2000;
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;
+
+export type { RunView };
 
 export type Published =
   | { readonly ok: true; readonly run: RunRecord; readonly created: boolean; readonly warnings: readonly Diagnostic[] }
@@ -80,15 +84,6 @@ export interface MemberView {
   readonly outdated: boolean;
 }
 
-export interface RunView {
-  readonly run: string;
-  readonly plan: string;
-  readonly state: RunState;
-  readonly startsAt: string | null;
-  /** The run's current rate is its planned rate multiplied by this factor. */
-  readonly factor: number;
-}
-
 export class Agent {
   readonly member: MemberId;
   readonly log: Logger;
@@ -102,6 +97,8 @@ export class Agent {
   readonly #config: CheckedConfig;
   #support: RunSupport | null = null;
   #loadingSupport: Promise<RunSupport> | null = null;
+  #history: History | null = null;
+  #loadingHistory: Promise<History> | null = null;
   readonly #unmet = new Unmet();
   readonly #metrics: AgentMetrics;
   #pushes: readonly Push[] = [];
@@ -195,7 +192,7 @@ export class Agent {
     const { listen, join, joinNames, swarmKey } = config;
     const mesh = await Mesh.create({ listen, join, joinNames, swarmKey, log, operators });
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators);
-    await agent.support().catch(async (cause: unknown) => {
+    await Promise.all([agent.support(), agent.#loadHistory()]).catch(async (cause: unknown) => {
       await agent.close();
       throw cause;
     });
@@ -331,8 +328,50 @@ export class Agent {
     return record.control.setup?.result?.data ?? null;
   }
 
-  /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
+  /** Returns the summary of a run, which is gathered from the whole swarm or read from its history. Throws RUN_UNKNOWN. */
   async summary(run: string): Promise<Summary> {
+    const record = this.#shell.machine.runs.get(run);
+    if (record === undefined) return (await this.#stored(run)).summary;
+    const summary = await this.#gather(run);
+    if (summary.state === "scheduled" || summary.state === "running") return summary;
+    return this.#history?.settle(record, summary) ?? summary;
+  }
+
+  /** Returns the plan of a run with its credentials masked. Throws RUN_UNKNOWN. */
+  async plan(run: string): Promise<unknown> {
+    const record = this.#shell.machine.runs.get(run);
+    return record === undefined ? (await this.#stored(run)).plan : (await this.#loadHistory()).planOf(record);
+  }
+
+  async #stored(run: string): Promise<{ readonly summary: Summary; readonly plan: unknown }> {
+    const stored = await this.#history?.read(run);
+    if (!stored) throw this.#unknownRun(run);
+    return stored;
+  }
+
+  /** A solo agent loads the history only to list its runs, so that a plain run starts sooner. */
+  #loadHistory(): Promise<History> {
+    return (this.#loadingHistory ??= import("./history/history.ts").then(async ({ History }) => {
+      const { machine } = this.#shell;
+      this.#history = new History({
+        config: this.#config.history,
+        self: this.member,
+        network: this.#network.calls,
+        log: this.log,
+        // The first release has no history.
+        members: () =>
+          machine
+            .memberShares()
+            .flatMap(({ member, state }) => (state === "alive" && machine.levelOf(member.id) > 0 ? [member] : [])),
+        record: (run) => machine.runs.get(run),
+        gather: (run) => this.#gather(run),
+      });
+      await this.#history.start();
+      return this.#history;
+    }));
+  }
+
+  async #gather(run: string): Promise<Summary> {
     const reply = await this.#shell.request({ kind: "summarise", run });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
@@ -424,6 +463,11 @@ export class Agent {
       .reverse();
   }
 
+  /** Returns `runs` with their verdicts, followed by stored runs until there are `limit` in all. */
+  async runsWithHistory(limit: number): Promise<RunView[]> {
+    return (await this.#loadHistory()).list(this.runs(), limit);
+  }
+
   /** Subscribes to future swarm events and returns a function that unsubscribes. */
   listen(listener: (event: SwarmEvent) => void): () => void {
     this.#listeners.add(listener);
@@ -435,6 +479,7 @@ export class Agent {
    * replicated. An agent without peers closes immediately.
    */
   async leave(): Promise<void> {
+    await this.#history?.handOver();
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
       await this.#shell.left;
@@ -446,6 +491,7 @@ export class Agent {
   async close(): Promise<void> {
     this.#shell.stop();
     this.#support?.close();
+    this.#history?.close();
     await this.#engine.close();
     await Promise.all(this.#pushes.map((push) => push.leave()));
     this.#metrics.stop();
@@ -490,7 +536,7 @@ export class Agent {
       network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
       record: (run) => this.#shell.machine.runs.get(run) ?? null,
-      summary: (run) => this.summary(run),
+      summary: (run) => this.#gather(run),
       sandboxUsage: () => this.#engine.sandboxUsage(),
       openCounts: () => this.#engine.openCounts(),
       dropped: () => this.#shell.machine.dropped,
@@ -507,6 +553,7 @@ export class Agent {
 
   #event(event: SwarmEvent): void {
     this.#metrics.event(event);
+    this.#history?.event(event);
     if (event.type === "apart")
       this.log.warn(
         event,

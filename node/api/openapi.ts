@@ -35,6 +35,19 @@ const HITS = {
   },
 };
 const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
+const LISTED_RUN = {
+  ...RUN,
+  state: TEXT,
+  factor: NUMBER,
+  verdict: { ...TEXT, description: "This field and the next five are present once the final summary is known" },
+  outcome: shape("How the run went, in words", { text: TEXT, tone: TEXT }),
+  durationSeconds: NUMBER,
+  requests: NUMBER,
+  failed: NUMBER,
+  p95: { ...NUMBER, description: "The p95 of the request duration in milliseconds" },
+  stored: { type: "boolean", description: "Present if the run is on an agent's disk" },
+  archived: { type: "boolean", description: "Present if the run is only on disks, so that it has no logs" },
+};
 const CREATED = { type: "boolean", description: "False if the run already existed" };
 const MEMBER = {
   id: TEXT,
@@ -125,7 +138,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "GET /api/v1/runs": {
     response: {
       200: shape("The known runs, newest first", {
-        runs: list(shape("A run", { ...RUN, state: TEXT, factor: NUMBER })),
+        runs: list(shape("A run", LISTED_RUN)),
       }),
     },
   },
@@ -147,6 +160,9 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         next: NUMBER,
       }),
     },
+  },
+  "GET /api/v1/runs/:run/plan": {
+    response: { 200: shape("The plan", { plan: { description: "The plan as JSON, with its credentials masked" } }) },
   },
   "GET /api/v1/runs/:run/setup": {
     response: { 200: shape("The result of setup", { data: { description: "What setup returned, or null" } }) },

@@ -1,4 +1,4 @@
-// Defines the API routes that publish, list, summarise, scale and stop runs, and that list the swarm's members.
+// Defines the API routes that publish, summarise, scale and stop runs, and that list the swarm's members.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent, Published } from "../agent/agent.ts";
@@ -52,10 +52,6 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       return reply.code(201).send(publishedBody(agent(), published));
     },
   );
-
-  server.get("/api/v1/runs", { schema: { summary: "List the swarm's runs, newest first" } }, async () => ({
-    runs: agent().runs(),
-  }));
 
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run",

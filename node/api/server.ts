@@ -23,6 +23,7 @@ import { uploadRoutes } from "./console/uploads.ts";
 import { downloadRoute } from "./downloads.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
+import { historyRoutes } from "./history.ts";
 import { documented, NEEDS_TOKEN } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
@@ -81,6 +82,7 @@ export async function serveApi(
       if (run !== undefined) await up().untilKnown(run);
     });
     runRoutes(scope, up, targetUrl);
+    historyRoutes(scope, up);
     await scope.register(async (uploads) => blobRoutes(uploads, up));
     targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);

@@ -5,11 +5,12 @@
 // that shares the connection waits behind little data.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Connection, Stream } from "@libp2p/interface";
-import { type ByteStream, byteStream } from "@libp2p/utils";
+import type { Stream } from "@libp2p/interface";
+import { byteStream } from "@libp2p/utils";
 import type { BlobRef } from "../plan/types.ts";
 import type { Host } from "./host.ts";
 import type { BlobNetwork, BlobSource, Reachable, ReadOutcome } from "./network.ts";
+import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
 const PROTOCOL = "/loadswarm/blobs/1";
@@ -30,23 +31,14 @@ const BYTES_PER_SECOND = 64 * 1024 * 1024;
  * passed on, reach a large swarm sooner than many slow ones.
  */
 const MAX_UPLOADS = 3;
-/** A peer that takes longer for one step of a transfer is given up. */
-const STEP_TIMEOUT_MS = 10_000;
-
-export interface BlobStreamEvents {
-  /** Resolves when an attempt to connect to the member has ended. */
-  dial(member: Reachable): Promise<void>;
-  isMember(peer: string): boolean;
-  malformed(peer: string, cause: Error): void;
-}
 
 export class BlobStreams implements BlobNetwork {
   readonly #host: Host;
-  readonly #events: BlobStreamEvents;
+  readonly #events: StreamEvents;
   readonly #sent = new TokenBucket(BYTES_PER_SECOND, CHUNKS_AHEAD * MAX_UPLOADS * CHUNK_BYTES, 0);
   #uploads = 0;
 
-  constructor(host: Host, events: BlobStreamEvents) {
+  constructor(host: Host, events: StreamEvents) {
     this.#host = host;
     this.#events = events;
   }
@@ -88,10 +80,7 @@ export class BlobStreams implements BlobNetwork {
   }
 
   async #request<T>(to: Reachable, request: Uint8Array, use: (channel: Channel) => Promise<T>): Promise<T> {
-    if (this.#connectionTo(to.id) === undefined) await this.#events.dial(to);
-    const connection = this.#connectionTo(to.id);
-    if (connection === undefined) throw new Error("the peer cannot be reached");
-    const stream = await inTime((signal) => connection.newStream(PROTOCOL, { signal }));
+    const stream = await openStream(this.#host, this.#events, to, PROTOCOL);
     try {
       const channel = byteStream(stream, { maxBufferSize: 2 * CHUNKS_AHEAD * CHUNK_BYTES });
       await inTime((signal) => channel.write(request, { signal }));
@@ -100,10 +89,6 @@ export class BlobStreams implements BlobNetwork {
       // The requester ends the stream, because only it knows that everything has arrived.
       abort(stream, new Error("the transfer has ended"));
     }
-  }
-
-  #connectionTo(peer: string): Connection | undefined {
-    return this.#host.getConnections().find((one) => one.remotePeer.toString() === peer && one.status === "open");
   }
 
   async #respond(stream: Stream, peer: string, source: BlobSource): Promise<void> {
@@ -147,8 +132,6 @@ export class BlobStreams implements BlobNetwork {
   }
 }
 
-type Channel = ByteStream<Stream>;
-
 function requestOf(kind: number, { sha256, sizeBytes }: BlobRef, offset: number): Uint8Array {
   const request = Buffer.alloc(REQUEST_BYTES);
   request[0] = kind;
@@ -156,31 +139,4 @@ function requestOf(kind: number, { sha256, sizeBytes }: BlobRef, offset: number)
   request.writeUInt32BE(sizeBytes, 33);
   request.writeUInt32BE(offset, 37);
   return request;
-}
-
-async function readByte(channel: Channel): Promise<number> {
-  return (await inTime((signal) => channel.read({ bytes: 1, signal }))).get(0);
-}
-
-function writeByte(channel: Channel, byte: number): Promise<void> {
-  return inTime((signal) => channel.write(Uint8Array.of(byte), { signal }));
-}
-
-/** Runs one step with a timeout. `AbortSignal.timeout` would leave a timer behind for every chunk. */
-async function inTime<T>(step: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const controller = new AbortController();
-  const timer = setTimeout(() => controller.abort(), STEP_TIMEOUT_MS).unref();
-  try {
-    return await step(controller.signal);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-function abort(stream: Stream, cause: unknown): void {
-  try {
-    stream.abort(cause instanceof Error ? cause : new Error(String(cause)));
-  } catch {
-    // libp2p throws if the connection is already gone, and then there is nothing to abort.
-  }
 }

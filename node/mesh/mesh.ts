@@ -14,6 +14,7 @@ import { SignedMembers } from "../wire/signing.ts";
 import { advertisedAddresses } from "./addresses.ts";
 import { Admission } from "./admission.ts";
 import { BlobStreams } from "./blob-streams.ts";
+import { Calls } from "./calls.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -22,6 +23,7 @@ import { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Network, NetworkCounters, NetworkEvents, Reachable } from "./network.ts";
 import { PeerLimits } from "./peer-limits.ts";
+import type { StreamEvents } from "./streams.ts";
 import { listenToTopic, peersOfTopic } from "./topic.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -44,6 +46,7 @@ export class Mesh implements Network {
   readonly self: string;
   readonly addresses: readonly string[];
   readonly blobs: BlobStreams;
+  readonly calls: Calls;
   readonly #host: Host;
   readonly #options: MeshOptions;
   readonly #links: Links;
@@ -83,11 +86,13 @@ export class Mesh implements Network {
       waitMs: (peer, sizeBytes) => limits.frame(peer, sizeBytes, performance.now()),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
-    this.blobs = new BlobStreams(host, {
+    const streamEvents: StreamEvents = {
       dial: async (member) => this.#dialer?.dial(member),
       isMember: (peer) => this.#isMember(peer),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
-    });
+    };
+    this.blobs = new BlobStreams(host, streamEvents);
+    this.calls = new Calls(host, streamEvents);
   }
 
   /** Creates a mesh that listens but processes no frames until `start` is called. Throws ADDRESS_IN_USE. */

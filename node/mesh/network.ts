@@ -12,6 +12,7 @@ export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
   readonly blobs: BlobNetwork;
+  readonly calls: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
   broadcast(frame: Frame): void;
@@ -23,6 +24,17 @@ export interface Network {
   unlink(peer: MemberId): void;
   counters(): NetworkCounters;
   stop(): Promise<void>;
+}
+
+/** A request or a response may have this size. Each is held in memory as a whole. */
+export const MAX_CALL_BYTES = 16 * 1024 * 1024;
+
+/** Carries requests between members. */
+export interface CallNetwork {
+  /** Begins to respond to the requests of members. */
+  serve(respond: (request: Buffer) => Promise<Uint8Array>): Promise<void>;
+  /** Dials the member if necessary, and rejects if it does not respond. */
+  call(to: Reachable, request: Uint8Array): Promise<Buffer>;
 }
 
 export type ReadOutcome = "complete" | "missing" | "busy";
@@ -100,6 +112,7 @@ export const SOLO: Network = {
     offer: () => Promise.resolve(false),
     reportCorrupt() {},
   },
+  calls: { serve: () => Promise.resolve(), call: () => Promise.reject(new Error("this agent has no peers")) },
   send() {},
   broadcast() {},
   hold() {},

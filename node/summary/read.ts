@@ -160,6 +160,11 @@ export function readSummary(text: string, file: string): Summary {
   } catch (error) {
     throw invalid(file, "it is not JSON", error);
   }
+  return checkedSummary(value, file);
+}
+
+/** Works like `readSummary` for a value that has already been parsed. */
+export function checkedSummary(value: unknown, file: string): Summary {
   const read = v.safeParse(SUMMARY, value, { abortEarly: true });
   // The input is returned instead of valibot's output, which drops any key named `constructor`.
   if (read.success) return value as Summary;

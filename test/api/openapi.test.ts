@@ -50,6 +50,7 @@ it("the document lists every route", () => {
     "GET /api/v1/runs/{run}",
     "GET /api/v1/runs/{run}/download",
     "GET /api/v1/runs/{run}/logs",
+    "GET /api/v1/runs/{run}/plan",
     "GET /api/v1/runs/{run}/report.html",
     "GET /api/v1/runs/{run}/setup",
     "GET /api/v1/status",

@@ -52,7 +52,7 @@ export class AgentProcess {
     if (options.join.length > 0) args.push("--join", options.join.map(({ ip }) => `${ip}:${MESH_PORT}`).join(","));
     const log = openSync(options.logFile, "a");
     const child = net.spawn(host, process.execPath, [options.main ?? MAIN, ...args], {
-      env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: COMPILE_CACHE, ...sameTime() },
+      env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: COMPILE_CACHE, LOADSWARM_HISTORY_RUNS: "0", ...sameTime() },
       stdio: ["ignore", "pipe", log],
     });
     closeSync(log);

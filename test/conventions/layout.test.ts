@@ -22,7 +22,7 @@ const LAYERS: Record<string, string[]> = {
     "plan metrics",
     "common",
   ],
-  "node/agent": [".", "runs", "files metrics observe runtime", "config", "log.ts version.ts"],
+  "node/agent": [".", "runs", "files history metrics observe runtime", "config", "run-view.ts log.ts version.ts"],
   "node/api": [".", "access"],
   "node/cli": [
     "cli.ts",

@@ -35,7 +35,7 @@ async function agent(stderr: "pipe" | number, join: readonly string[] = []): Pro
     "--json",
     ...join.flatMap((at) => ["--join", at]),
   ];
-  const child = spawn(process.execPath, ["--import", FAULTY, MAIN, "agent", ...flags], {
+  const child = spawn(process.execPath, ["--import", FAULTY, MAIN, "agent", "--history-runs", "0", ...flags], {
     stdio: ["ignore", "pipe", stderr],
   });
   children.push(child);

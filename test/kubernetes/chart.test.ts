@@ -76,6 +76,7 @@ describe("the Helm chart", { skip }, () => {
       script: { source: "a", name: "test.ts", minAgents: 7 },
       files: { "users.csv": "b" },
       runSecrets: "r",
+      history: { claim: "h" },
       api: { enabled: true, tokenSecret: "t", hosts: ["a.test", "b.test"], serviceType: "NodePort", ingress },
     });
     assert.deepEqual(objects.flatMap(errorsOf), []);
@@ -90,6 +91,10 @@ describe("the Helm chart", { skip }, () => {
         .spec["volumes"].slice(-2)
         .map(({ secret }: Fields) => secret.secretName),
       ["r", "t"],
+    );
+    assert.deepEqual(
+      podsOf(objects)[0]!.spec["volumes"].find(({ name }: Fields) => name === "state"),
+      { name: "state", persistentVolumeClaim: { claimName: "h" } },
     );
     assert.equal(find(objects, "Service/loadswarm-api")["spec"].type, "NodePort");
     const { metadata, spec } = find(objects, "Ingress/loadswarm-api");

@@ -174,12 +174,12 @@ describe("an agent's pod", { skip }, () => {
     for (const { spec } of agents()) assert.ok(spec["terminationGracePeriodSeconds"] >= 30);
   });
 
-  it("mounts only defined volumes, and all except /tmp read-only", () => {
+  it("mounts only defined volumes, and all except /tmp and the history read-only", () => {
     for (const { spec } of agents()) {
       const volumes = spec["volumes"].map((volume: Fields) => volume["name"]);
       for (const { name, readOnly, mountPath } of containerOf(spec)["volumeMounts"]) {
         assert.ok(volumes.includes(name));
-        assert.equal(readOnly === true, mountPath !== "/tmp");
+        assert.equal(readOnly === true, mountPath !== "/tmp" && name !== "state");
       }
     }
   });
@@ -305,6 +305,18 @@ describe("components", { skip }, () => {
       assert.deepEqual(refusalsOf(spec), []);
     }
     assert.ok("script.js" in find(all, "ConfigMap/loadswarm-plan")["data"]);
+  });
+
+  it("history: replaces the pod's own state directory with the shared claim", () => {
+    const all = withComponents(["history"]);
+    const claimName = find(all, "PersistentVolumeClaim/loadswarm-history").metadata.name;
+    for (const { spec } of agentsOf(all)) {
+      const { env, volumeMounts } = containerOf(spec);
+      const directory = env.find(({ name }: Fields) => name === "LOADSWARM_STATE_DIR").value;
+      const { name } = volumeMounts.find(({ mountPath }: Fields) => mountPath === directory);
+      const volume = spec["volumes"].find((one: Fields) => one["name"] === name);
+      assert.deepEqual(volume, { name, persistentVolumeClaim: { claimName } });
+    }
   });
 
   it("api and ingress: lead from the name that the agents accept to the port on which they listen", () => {

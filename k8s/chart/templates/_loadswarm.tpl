@@ -44,6 +44,11 @@
 {{- end -}}
 {{- $_ := set (index $spec.volumes 0).secret "secretName" $values.swarmKey.secret -}}
 {{- $_ := set (index $spec.volumes 1).secret "secretName" $values.secrets -}}
+{{- range $spec.volumes -}}
+{{- if and (eq .name "state") $values.history.claim -}}
+{{- $_ := set (unset . "emptyDir") "persistentVolumeClaim" (dict "claimName" $values.history.claim) -}}
+{{- end -}}
+{{- end -}}
 {{- if $values.runSecrets -}}
 {{- include "loadswarm.patch" (dict "root" .root "spec" $spec "component" "secrets" "secret" $values.runSecrets) -}}
 {{- end -}}

@@ -57,6 +57,8 @@ spec:
               value: loadswarm.$(POD_NAMESPACE).svc.cluster.local.:7400
             - name: LOADSWARM_SWARM_KEY
               value: /etc/loadswarm/key/swarm.key
+            - name: LOADSWARM_STATE_DIR
+              value: /var/lib/loadswarm
             - name: LOADSWARM_NAME
               valueFrom:
                 fieldRef:
@@ -130,6 +132,8 @@ spec:
               readOnly: true
             - name: tmp
               mountPath: /tmp
+            - name: state
+              mountPath: /var/lib/loadswarm
       volumes:
         - name: swarm-key
           secret:
@@ -153,3 +157,7 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: 64Mi
+        # This volume holds the history of runs, unless components/history replaces it. It has no sizeLimit, because the
+        # kubelet would evict a pod that exceeds it. The agent keeps to LOADSWARM_HISTORY_SIZE instead.
+        - name: state
+          emptyDir: {}

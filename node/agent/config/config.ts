@@ -64,7 +64,19 @@ export interface AgentConfig extends ApiAccessConfig {
   readonly secretsDir?: string | null;
   /** The files of one run may have this size together. */
   readonly maxFilesBytes?: number;
+  /** The agent stores no runs without this, but it still lists and reads those that other agents store. */
+  readonly history?: HistoryConfig | null;
 }
+
+/** Runs that have ended are stored under `directory`. The oldest are removed when one of the limits is exceeded. */
+export interface HistoryConfig {
+  readonly directory: string;
+  readonly maxRuns: number;
+  readonly maxBytes: number;
+}
+
+/** Agents tell each other of all their stored runs in one message, which a higher limit would enlarge. */
+export const MAX_HISTORY_RUNS = 5000;
 
 /** This is an `AgentConfig` after validation, with its addresses parsed and its files read. */
 export interface CheckedConfig {
@@ -93,6 +105,7 @@ export interface CheckedConfig {
   /** The files with the agent's own credentials. No run gets them as secrets, even if they lie in `secretsDir`. */
   readonly ownKeyFiles: readonly string[];
   readonly maxFilesBytes: number;
+  readonly history: HistoryConfig | null;
   readonly apiAccess: ApiAccess;
 }
 
@@ -146,6 +159,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     secretsDir: checkSecretsDir(config.secretsDir ?? null),
     ownKeyFiles: ownKeyFilesOf(config),
     maxFilesBytes: checkMaxFiles(config.maxFilesBytes ?? DEFAULT_MAX_FILES_BYTES),
+    history: config.history ?? null,
     apiAccess: checkApiAccess(config, api),
   };
 }

@@ -1,5 +1,6 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
+import type { RunView } from "../../agent/run-view.ts";
 import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -46,15 +47,7 @@ export interface MembersResponse {
   readonly members: readonly Member[];
 }
 
-export interface RunEntry {
-  readonly run: string;
-  readonly plan: string;
-  readonly state: Summary["state"];
-  /** The start time is in RFC 3339 format, or null while the run waits for its minimum number of agents. */
-  readonly startsAt: string | null;
-  /** The run's current rate is its planned rate multiplied by this factor. */
-  readonly factor: number;
-}
+export type RunEntry = RunView;
 
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
   400: "PLAN_INVALID",
@@ -171,12 +164,15 @@ export async function fetchMembers(caller: (call: Call) => Promise<Record<string
   throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of members", VERSION_HINT);
 }
 
-/** Fetches the runs that an agent knows, newest first. Throws the same errors as `call`. */
-export async function fetchRuns(caller: (call: Call) => Promise<Record<string, unknown>>): Promise<RunEntry[]> {
+/** Fetches the runs that an agent knows, newest first, and with `withStored` its history too. Throws the same errors as `call`. */
+export async function fetchRuns(
+  caller: (call: Call) => Promise<Record<string, unknown>>,
+  withStored = false,
+): Promise<RunEntry[]> {
   const { runs } = await caller({ method: "GET", path: "/api/v1/runs" });
   if (!Array.isArray(runs))
     throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of runs", VERSION_HINT);
-  return runs as RunEntry[];
+  return (runs as RunEntry[]).filter(({ archived }) => withStored || !archived);
 }
 
 export function unreachable(base: string, reason: string, cause?: unknown): LoadswarmError {

@@ -18,7 +18,7 @@ import { latestRun } from "./swarm-source.ts";
 export async function summaryOf(name: string | undefined, connect: () => FailoverClient): Promise<Summary> {
   if (name !== undefined && isFile(name)) return readSummary(textOf(name), name);
   const client = connect();
-  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client)).run);
+  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client, true)).run);
 }
 
 /**

@@ -56,8 +56,8 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
 }
 
 /** Returns the most recently published run. @throws LoadswarmError RUN_UNKNOWN if there are no runs */
-export async function latestRun(client: FailoverClient): Promise<RunEntry> {
-  const [latest] = await fetchRuns((request) => client.call(request));
+export async function latestRun(client: FailoverClient, withStored = false): Promise<RunEntry> {
+  const [latest] = await fetchRuns((request) => client.call(request), withStored);
   if (latest !== undefined) return latest;
   throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", "Publish one: loadswarm publish PLAN --to URL");
 }

@@ -1,6 +1,8 @@
 // `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
-import type { AgentConfig } from "../../agent/config/config.ts";
+import { homedir } from "node:os";
+import { isAbsolute, join, resolve } from "node:path";
+import type { AgentConfig, HistoryConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -17,6 +19,9 @@ import { loadSource } from "../source/source.ts";
  */
 const CRASH_LEAVE_TIMEOUT_MS = 10_000;
 
+/** A run takes 10 to 200 kB, so usually the limit on their number applies first. */
+const DEFAULT_HISTORY_BYTES = 256 * 1024 * 1024;
+
 /** Runs the agent. The first signal starts a graceful leave, and a second one exits immediately. */
 export async function command({ values, io }: Invocation<"agent">): Promise<number> {
   let count = 0;
@@ -26,7 +31,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const leaving = new AbortController();
   try {
     const plan = await planAtStart(values, io);
-    const agent = await startAgent(configOf(values, plan));
+    const agent = await startAgent({ ...configOf(values, plan), history: historyOf(values, io) });
     // libp2p does not catch every failure of a link, and such a failure must not stop the load.
     process.on("unhandledRejection", (cause) =>
       agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
@@ -94,6 +99,25 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     logLevel: values["log-level"],
     ...pushConfig(values),
   };
+}
+
+function historyOf(values: Invocation<"agent">["values"], io: Io): HistoryConfig | null {
+  const maxRuns = values["history-runs"];
+  const directory = maxRuns === 0 ? null : values["state-dir"] || defaultStateDir(io);
+  if (directory === null) return null;
+  return { directory: resolve(directory), maxRuns, maxBytes: values["history-size"] ?? DEFAULT_HISTORY_BYTES };
+}
+
+/** Follows the XDG Base Directory Specification, which also says to ignore a relative path. */
+function defaultStateDir(io: Io): string | null {
+  const { XDG_STATE_HOME: stateHome = "", HOME: home } = io.env;
+  if (isAbsolute(stateHome)) return join(stateHome, "loadswarm");
+  try {
+    return join(home || homedir(), ".local", "state", "loadswarm");
+  } catch {
+    warn("this agent stores no runs, because its user has no home directory; give --state-dir", io);
+    return null;
+  }
 }
 
 /** Loads the plan of --publish and prints its warnings. Returns null if there is none. */

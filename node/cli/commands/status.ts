@@ -10,13 +10,15 @@ import { textTable } from "../output/text-table.ts";
 const NO_QUORUM =
   "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
   "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n";
+/** Stored runs are shown until the table has this many rows, so that the members stay on the screen. */
+const MAX_LISTED = 20;
 const OUTDATED = "run an older release\nPlans that use newer features are refused until those agents are upgraded.\n";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = clientOf(values, io);
   const caller = (request: Call) => client.call(request);
   const swarm = await fetchMembers(caller);
-  const runs = await fetchRuns(caller);
+  const runs = await fetchRuns(caller, true);
   if (values.json) {
     io.stdout.write(`${JSON.stringify({ ...swarm, runs }, null, 2)}\n`);
     return EXIT.pass;
@@ -41,14 +43,17 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
-    const rows = runs.map(({ run, plan, state, startsAt, factor }) => [
+    const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
+    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome }) => [
       run,
       plan,
       state,
       startsAt ?? "-",
       factor === 1 ? "-" : `${factor} x`,
+      outcome?.text ?? "-",
     ]);
-    io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED"], rows));
+    io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "OUTCOME"], rows));
+    if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
   }
   return EXIT.pass;
 }

@@ -100,6 +100,8 @@ export class AgentProcesses {
   /** Starts an agent on free loopback ports. @throws LoadswarmError INTERNAL with the end of the agent's stderr */
   async start({ env, name, join, flags }: SpawnOptions): Promise<AgentProcess> {
     const args = ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--name", name, "--json", ...flags];
+    // A swarm that lasts for one command has no history, and must not add to that of the user's own agents.
+    if (!flags.includes("--state-dir")) args.push("--history-runs", "0");
     if (join.length > 0) args.push("--join", join.join(","));
     if (this.#isEnding)
       throw new LoadswarmError("INTERNAL", `${name} was not started`, "The command is shutting down.");

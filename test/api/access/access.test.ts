@@ -59,7 +59,7 @@ describe("an agent with tokens behind an ingress", () => {
   before(async () => {
     const flags = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--log-level", "error"];
     const access = ["--api-token-file", fileOf("tokens", TOKENS), "--api-host", INGRESS];
-    child = spawn(process.execPath, [MAIN, "agent", "--json", ...flags, ...access]);
+    child = spawn(process.execPath, [MAIN, "agent", "--json", "--history-runs", "0", ...flags, ...access]);
     child.stderr!.on("data", (chunk) => (log += chunk));
     api = JSON.parse(String((await once(child.stdout!, "data"))[0])).api;
     const document = JSON.parse((await send(`${api}/api/v1/openapi.json`, "GET", bearer(VIEWER))).body);

@@ -59,7 +59,7 @@ async function startAgent(name: string, flags = ["--allow-scripts"]) {
     "127.0.0.1:0",
     ...alive().flatMap(({ listen }) => ["--join", listen]),
   ];
-  const own = ["--name", name, "--workers", "1", "--secrets-dir", secrets, "--json"];
+  const own = ["--name", name, "--workers", "1", "--secrets-dir", secrets, "--history-runs", "0", "--json"];
   const child = spawn(process.execPath, [MAIN, "agent", ...places, ...own, ...flags]);
   const agent = { name, child, log: "" };
   child.stderr.on("data", (chunk) => (agent.log += chunk));

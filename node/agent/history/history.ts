@@ -1,0 +1,252 @@
+// Decides when an agent stores a run and passes it on, and joins the stored runs with those that the swarm remembers.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { SwarmEvent } from "../../core/events.ts";
+import type { RunRecord } from "../../core/records.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import type { CallNetwork, Reachable } from "../../mesh/network.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
+import type { HistoryConfig } from "../config/config.ts";
+import type { Logger } from "../log.ts";
+import type { RunView } from "../run-view.ts";
+import { COPIES, Keepers, within } from "./keepers.ts";
+import { masked } from "./masking.ts";
+import { Store } from "./store.ts";
+import { bestOf, type Entry, entryOf, exactIdOf, revisionOf, SCHEMA, type StoredRun } from "./stored-run.ts";
+
+/** The agent checks at this interval whether the keepers have changed, and whether it has runs to pass on. */
+const CHECK_MS = 500;
+/** Agents that are no keepers spread their offers over this time for each member, which makes 30 s for 3,000. */
+const STAGGER_PER_MEMBER_MS = 10;
+/** The pause after a failed offer doubles up to this. An agent also offers this often to mend copies that were lost. */
+const MAX_PAUSE_MS = 600_000;
+/** The keepers after the first three wait this long for each place before they check that a run has been stored. */
+const STANDBY_MS = 3000;
+/** An open console lists the runs every few seconds, so the keepers' responses are reused for this long. */
+const LISTING_KEPT_MS = 2000;
+/** The response with a final summary waits this long for the disk, and so does a listing for missing verdicts. */
+const MAX_WAIT_MS = 500;
+/** An agent that leaves takes at most this long to store the runs that have just ended and to pass on its own. */
+const HANDOVER_MS = 3000;
+
+export interface HistoryOptions {
+  readonly config: HistoryConfig | null;
+  readonly self: string;
+  readonly network: CallNetwork;
+  readonly log: Logger;
+  /** Returns the members that are alive and know the history. */
+  members(): readonly Reachable[];
+  record(run: string): RunRecord | undefined;
+  /** Gathers the summary of a run from the agents' memory. */
+  gather(run: string): Promise<Summary>;
+}
+
+export class History {
+  readonly #options: HistoryOptions;
+  readonly #store: Store | null;
+  readonly #keepers: Keepers;
+  readonly #closed = new AbortController();
+  /** These are the best final summaries that this agent has gathered, for the runs that the swarm still remembers. */
+  readonly #seen = new Map<string, { readonly entry: Entry; readonly saved: Promise<unknown> }>();
+  readonly #archiving = new Map<string, Promise<void>>();
+  #listing: { readonly atMs: number; readonly limit: number; readonly entries: Promise<Entry[]> } | null = null;
+  #filling: Promise<unknown> | null = null;
+  #hasNewRuns = false;
+  #haveMembersChanged = true;
+
+  constructor(options: HistoryOptions) {
+    const { config, self, network, log, members } = options;
+    this.#options = options;
+    this.#store = config && new Store(config, log);
+    this.#keepers = new Keepers({ self, store: this.#store, network, members, stored: () => this.#stored() });
+  }
+
+  async start(): Promise<void> {
+    await this.#keepers.serve();
+    // A directory that cannot be written is reported now, and not only when the first run has ended.
+    void this.#store?.disk();
+    if (this.#store !== null) this.#inBackground(this.#keepSpreading());
+  }
+
+  event(event: SwarmEvent): void {
+    this.#listing = null;
+    if (event.type !== "run") {
+      this.#haveMembersChanged = true;
+      return;
+    }
+    const record = this.#options.record(event.run);
+    if (record === undefined) return;
+    if (event.state === "scheduled" || event.state === "running") {
+      if (this.#store !== null) this.#inBackground(this.#store.supersede(event.run, publishedAtOf(record)));
+    } else if (this.#store !== null && !this.#archiving.has(event.run)) {
+      const done = this.#inBackground(this.#archive(record)).finally(() => this.#archiving.delete(event.run));
+      this.#archiving.set(event.run, done);
+    }
+  }
+
+  /**
+   * Stores a final summary that this agent has gathered, and returns the best one that is known. The stored one is
+   * better if agents that held results have gone since.
+   */
+  async settle(record: RunRecord, summary: Summary): Promise<Summary> {
+    const { coverage, reported } = summary.agents;
+    const id = exactIdOf({ run: summary.run, publishedAtMs: publishedAtOf(record) });
+    const isWhole = coverage === 1 && reported > 0;
+    const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
+    const stored = isWhole && !hasShrunk ? null : await this.#keepers.read(id);
+    const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
+    // A client that has the final summary may stop every agent next.
+    await within(MAX_WAIT_MS, this.#save(record, best));
+    return best;
+  }
+
+  read(id: string): Promise<StoredRun | null> {
+    return this.#keepers.read(id);
+  }
+
+  /** Returns the masked plan of a run that the swarm remembers. */
+  planOf(record: RunRecord): unknown {
+    return masked(record).plan;
+  }
+
+  /** Adds verdicts to the runs that the swarm remembers, and appends stored runs until there are `limit` in all. */
+  async list(known: readonly RunView[], limit: number): Promise<RunView[]> {
+    const ended = known.filter(({ state }) => state !== "scheduled" && state !== "running").map(({ run }) => run);
+    const stored = new Map((await this.#entries(limit)).map((entry) => [exactIdOf(entry), entry]));
+    const idOf = (run: string): string => {
+      const record = this.#options.record(run);
+      return record === undefined ? run : exactIdOf({ run, publishedAtMs: publishedAtOf(record) });
+    };
+    await this.#fill(ended.filter((run) => !stored.has(idOf(run)) && !this.#seen.has(run)));
+    const views = known.map((view): RunView => {
+      const [kept, seen] = [stored.get(idOf(view.run)), this.#seen.get(view.run)?.entry];
+      stored.delete(idOf(view.run));
+      const [best] = bestOf([kept, seen].filter((entry) => entry !== undefined));
+      return { ...view, ...best?.view, ...(kept !== undefined && { stored: true }) };
+    });
+    const taken = new Set(known.map(({ run }) => run));
+    const past = [...stored.values()].map((entry): RunView => {
+      const run = entry.isSuperseded || taken.has(entry.run) ? exactIdOf(entry) : entry.run;
+      return { run, ...entry.view, stored: true, archived: true };
+    });
+    return [...views, ...past.slice(0, Math.max(0, limit - views.length))];
+  }
+
+  /** Passes this agent's runs on before it leaves, because its disk may go with it. */
+  async handOver(): Promise<void> {
+    if (this.#store === null) return;
+    const finished = within(HANDOVER_MS / 2, Promise.all(this.#archiving.values()));
+    await within(
+      HANDOVER_MS,
+      finished.then(() => this.#spread(true)),
+    );
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** The first keepers each gather the final summary, so that the run is stored even if nobody watches it. */
+  async #archive(record: RunRecord): Promise<void> {
+    const { self, gather } = this.#options;
+    const { signal } = this.#closed;
+    const run = record.spec.id;
+    const keepers = this.#keepers.all();
+    // A lone agent that is still joining is no member yet.
+    const place = keepers.length === 0 ? 0 : keepers.findIndex(({ id }) => id === self);
+    if (place < 0) return;
+    if (place >= COPIES) {
+      await sleep((place - COPIES + 1) * STANDBY_MS, null, { signal, ref: false });
+      if ((await this.#keepers.find(exactIdOf({ run, publishedAtMs: publishedAtOf(record) }))) !== null) return;
+    }
+    for (let pauseMs = CHECK_MS / 2; ; pauseMs = Math.min(1.5 * pauseMs, STANDBY_MS)) {
+      const summary = await gather(run);
+      if (hasEnded(summary)) return void (await this.#save(this.#options.record(run) ?? record, summary));
+      await sleep(pauseMs, null, { signal, ref: false });
+    }
+  }
+
+  #save(record: RunRecord, summary: Summary): Promise<unknown> {
+    const publishedAtMs = publishedAtOf(record);
+    const seen = this.#seen.get(summary.run);
+    if (seen?.entry.publishedAtMs === publishedAtMs && seen.entry.revision >= revisionOf(summary)) return seen.saved;
+    for (const run of this.#seen.keys()) if (this.#options.record(run) === undefined) this.#seen.delete(run);
+    const saved = this.#inBackground(this.#write(record, summary));
+    this.#seen.set(summary.run, { entry: entryOf({ publishedAtMs, summary }, 0), saved });
+    return saved;
+  }
+
+  async #write(record: RunRecord, summary: Summary): Promise<void> {
+    // An agent that joined after the run, and reaches none of its agents, has nothing to say about it.
+    if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
+    const { plan, mask } = masked(record);
+    const run: StoredRun = { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan };
+    const bytes = Buffer.from(`${JSON.stringify(run)}\n`);
+    if (await this.#store.put(bytes)) this.#stored();
+    else await this.#keepers.spread([entryOf(run, bytes.length)], async () => bytes);
+  }
+
+  #stored(): void {
+    this.#hasNewRuns = true;
+    this.#listing = null;
+  }
+
+  #entries(limit: number): Promise<Entry[]> {
+    const atMs = performance.now();
+    if (this.#listing === null || this.#listing.limit < limit || atMs > this.#listing.atMs + LISTING_KEPT_MS)
+      this.#listing = { atMs, limit, entries: this.#keepers.list(limit) };
+    return this.#listing.entries;
+  }
+
+  /** Gathers the verdicts of runs that are stored nowhere. One gather runs at a time, and later listings get the rest. */
+  async #fill(runs: readonly string[]): Promise<void> {
+    if (runs.length === 0) return;
+    const gatherAll = async (): Promise<void> => {
+      for (const run of runs) {
+        const [record, summary] = [this.#options.record(run), await this.#options.gather(run).catch(() => null)];
+        if (record !== undefined && summary !== null && hasEnded(summary)) void this.#save(record, summary);
+      }
+    };
+    await within(MAX_WAIT_MS, (this.#filling ??= gatherAll().finally(() => (this.#filling = null))));
+  }
+
+  async #keepSpreading(): Promise<void> {
+    const { self, members } = this.#options;
+    const { signal } = this.#closed;
+    let [offeredTo, pauseMs, dueAtMs] = ["", CHECK_MS, 0];
+    for (;;) {
+      await sleep(CHECK_MS, null, { signal, ref: false });
+      const isDue = this.#hasNewRuns || performance.now() >= dueAtMs;
+      if (!isDue && !this.#haveMembersChanged) continue;
+      this.#haveMembersChanged = false;
+      const keepers = this.#keepers.all().map(({ id }) => id);
+      if (!isDue && keepers.join() === offeredTo) continue;
+      if (keepers.join() !== offeredTo) pauseMs = CHECK_MS;
+      if (!this.#hasNewRuns && !keepers.includes(self))
+        await sleep(Math.random() * STAGGER_PER_MEMBER_MS * members().length, null, { signal, ref: false });
+      [offeredTo, this.#hasNewRuns] = [keepers.join(), false];
+      pauseMs = (await this.#spread(false)) ? MAX_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS);
+      dueAtMs = performance.now() + pauseMs;
+      if (pauseMs === MAX_PAUSE_MS) pauseMs /= 2;
+    }
+  }
+
+  async #spread(isLeaving: boolean): Promise<boolean> {
+    const store = this.#store!;
+    const entries = await store.entries();
+    return entries.length === 0 || this.#keepers.spread(entries, (copy) => store.read(copy), isLeaving);
+  }
+
+  #inBackground(work: Promise<unknown>): Promise<void> {
+    return work.then(
+      () => {},
+      (err: unknown) => {
+        if (!this.#closed.signal.aborted) this.#options.log.warn({ err }, "the history of runs was not updated");
+      },
+    );
+  }
+}
+
+function publishedAtOf({ spec }: RunRecord): number {
+  return Math.round(spec.publishedAtMs);
+}

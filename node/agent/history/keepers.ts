@@ -1,0 +1,168 @@
+// Copies stored runs to the keepers of the history, and finds them there.
+//
+// The keepers are the first members in an order that depends only on their ids, so every agent knows whom to ask, and a
+// listing costs the same in a swarm of any size. Agents get new ids when they restart. Each agent therefore offers what
+// its disk holds whenever the keepers change.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { hash32 } from "../../core/view/rings.ts";
+import type { CallNetwork, Reachable } from "../../mesh/network.ts";
+import { MAX_HISTORY_RUNS } from "../config/config.ts";
+import { encode, readResponse, type Request, respond, type Response } from "./requests.ts";
+import type { Store } from "./store.ts";
+import { bestOf, type Copy, type Entry, exactIdOf, readStoredRun, type StoredRun } from "./stored-run.ts";
+
+/** Each run is kept in this many different directories. */
+export const COPIES = 3;
+/** More keepers would allow for more that share a directory or cannot write, and a listing would ask more agents. */
+const MAX_KEEPERS = 8;
+/** A listing leaves out a keeper that takes longer. Clients give up on an agent after a few seconds. */
+const LIST_TIMEOUT_MS = 1000;
+const READ_TIMEOUT_MS = 5000;
+const ORDER_SEED = 0x68697374;
+
+export interface KeepersOptions {
+  readonly self: string;
+  readonly store: Store | null;
+  readonly network: CallNetwork;
+  /** Returns the members that are alive and know the history, which may include this agent. */
+  members(): readonly Reachable[];
+  /** This is called when this agent has stored a copy from a peer. */
+  stored(): void;
+}
+
+export class Keepers {
+  readonly #options: KeepersOptions;
+
+  constructor(options: KeepersOptions) {
+    this.#options = options;
+  }
+
+  serve(): Promise<void> {
+    return this.#options.network.serve((message) => this.#respond(message));
+  }
+
+  /** Returns the keepers in their order. With `without`, returns those that will be left once that member is gone. */
+  all(without: string | null = null): Reachable[] {
+    return this.#options
+      .members()
+      .filter(({ id }) => id !== without)
+      .map((member) => ({ member, rank: hash32(member.id, ORDER_SEED) }))
+      .sort((a, b) => a.rank - b.rank)
+      .slice(0, MAX_KEEPERS)
+      .map(({ member }) => member);
+  }
+
+  /** Returns the newest runs that the keepers or this agent hold. */
+  async list(limit: number): Promise<Entry[]> {
+    const held = await this.#ask({ kind: "list", limit });
+    return bestOf(held.map(({ entry }) => entry)).slice(0, limit);
+  }
+
+  /** Returns the entry of the run with this plain or exact id, and the agents that hold it, the best copy first. */
+  async find(id: string): Promise<{ entry: Entry; holders: Reachable[] } | null> {
+    const held = await this.#ask({ kind: "list", limit: 1, run: id });
+    const entry = bestOf(held.map((one) => one.entry)).find(
+      (one) => exactIdOf(one) === id || (one.run === id && !one.isSuperseded),
+    );
+    if (entry === undefined) return null;
+    const same = held.filter((one) => exactIdOf(one.entry) === exactIdOf(entry));
+    return { entry, holders: same.sort((a, b) => b.entry.revision - a.entry.revision).map(({ holder }) => holder) };
+  }
+
+  /** Returns the first copy of a run that is intact. */
+  async read(id: string): Promise<StoredRun | null> {
+    const found = await this.find(id);
+    if (found === null) return null;
+    const { run, publishedAtMs } = found.entry;
+    for (const holder of found.holders) {
+      const response = await within(READ_TIMEOUT_MS, this.#call(holder, { kind: "read", run, publishedAtMs }));
+      try {
+        if (response !== null) return readStoredRun(response.file);
+      } catch {
+        // The holder has logged why it could not read its file, and the next one may have it.
+      }
+    }
+    return null;
+  }
+
+  /**
+   * Offers runs to the keepers until enough directories hold them. Resolves to false if that failed for want of a
+   * response or of room, so that it is worth trying again.
+   *
+   * An agent that is no keeper stops at the first one, which passes the runs on. Thousands of agents with a shared
+   * directory would otherwise each connect to every keeper.
+   */
+  async spread(
+    copies: readonly Copy[],
+    read: (copy: Copy) => Promise<Uint8Array | null>,
+    isLeaving = false,
+  ): Promise<boolean> {
+    const { self } = this.#options;
+    const keepers = this.all(isLeaving ? self : null);
+    const enough = this.all().some(({ id }) => id === self) ? COPIES : 1;
+    const disks = new Set<string>();
+    let hasFailed = false;
+    for (const keeper of keepers) {
+      const disk = await this.#offer(keeper, copies.slice(0, MAX_HISTORY_RUNS), read).catch(() => null);
+      if (disk === null) hasFailed = true;
+      else if (disks.add(disk).size >= enough) return true;
+    }
+    return !hasFailed;
+  }
+
+  /** Resolves to the keeper's directory once it holds all that it wants, or to null if it cannot store runs. */
+  async #offer(
+    keeper: Reachable,
+    copies: readonly Copy[],
+    read: (copy: Copy) => Promise<Uint8Array | null>,
+  ): Promise<string | null> {
+    const offered = copies.map(({ run, publishedAtMs, revision, sizeBytes, isSuperseded }) => {
+      return { run, publishedAtMs, revision, sizeBytes, isSuperseded };
+    });
+    const response = await this.#call(keeper, { kind: "offer", copies: offered });
+    const wanted = new Set(response.wanted);
+    for (const copy of copies) {
+      const file = wanted.has(exactIdOf(copy)) ? await read(copy) : null;
+      if (file === null) continue;
+      const { disk } = await this.#call(keeper, { kind: "put", isSuperseded: copy.isSuperseded }, file);
+      if (disk === null) return null;
+    }
+    return response.disk;
+  }
+
+  /** Asks this agent and all keepers at once. This agent comes first, so that it reads its own copy if it has one. */
+  async #ask(request: Request): Promise<{ holder: Reachable; entry: Entry }[]> {
+    const { self } = this.#options;
+    const holders = [{ id: self, addresses: [] }, ...this.all().filter(({ id }) => id !== self)];
+    const lists = holders.map(async (holder) => {
+      const response = await within(LIST_TIMEOUT_MS, this.#call(holder, request));
+      return (response?.entries ?? []).map((entry) => ({ holder, entry }));
+    });
+    return (await Promise.all(lists)).flat();
+  }
+
+  async #call(to: Reachable, request: Request, file: Uint8Array | null = null): Promise<Response> {
+    const { self, network } = this.#options;
+    const message = encode(request, file);
+    if (to.id === self) return readResponse(await this.#respond(message));
+    // A link to a member that is no neighbour is closed after a while, which may happen in the middle of a call.
+    return readResponse(await network.call(to, message).catch(() => network.call(to, message)));
+  }
+
+  #respond(message: Buffer): Promise<Buffer> {
+    return respond(message, this.#options.store, this.#options.stored);
+  }
+}
+
+/** Resolves to the result of `work`, or to null if it fails or takes too long. */
+export async function within<T>(timeoutMs: number, work: Promise<T>): Promise<T | null> {
+  const ended = new AbortController();
+  try {
+    return await Promise.race([work, sleep(timeoutMs, null, { signal: ended.signal })]);
+  } catch {
+    return null;
+  } finally {
+    ended.abort();
+  }
+}

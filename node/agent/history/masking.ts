@@ -1,0 +1,72 @@
+// Removes credentials from a run before it is stored, because a file outlives the run and is copied to other agents.
+
+import type { RunRecord } from "../../core/records.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { maskOf } from "../../load/recording/secret-mask.ts";
+import { maskCredentials } from "../../load/session/masking.ts";
+import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/secrets.ts";
+
+/** A shorter value is masked in the plan, but is not searched for in the summary, where it would match ordinary words. */
+const MIN_SEARCHED_CHARS = 6;
+/** Only this many values are searched for, and this much of a text is kept. Both bound the time that masking takes. */
+const MAX_SEARCHED_VALUES = 100;
+const MAX_TEXT_CHARS = 16_384;
+/** Any value under these keys may be a credential, whatever its name. */
+const ALL_SECRET = new Set(["env", "cookies"]);
+/** These fields of a summary hold text from a plan, a script or a target, and these have such text as their keys. */
+const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric"]);
+const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics"]);
+
+/**
+ * Returns the masked plan of a run, and a function that masks the same credentials in its summary. The result of the
+ * setup is only searched for credentials. It is never stored, and neither are the run's files and a script's code.
+ */
+export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summary: Summary): Summary } {
+  const found = new Set<string>();
+  const plan = maskPlan(JSON.parse(spec.document), "", false, found);
+  maskPlan(JSON.parse(control.setup?.result?.data ?? "null"), "", false, found);
+  const values = [...found].filter(({ length }) => length >= MIN_SEARCHED_CHARS).slice(0, MAX_SEARCHED_VALUES);
+  return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as Summary };
+}
+
+/** Masks `value`, whose key is `name`. The values that are named like credentials are added to `found`. */
+function maskPlan(value: unknown, name: string, isSecret: boolean, found: Set<string>): unknown {
+  // The columns of a table have no reliable names, and a list of accounts is the usual table.
+  if (Array.isArray(value)) return name === "rows" ? MASK : value.map((item) => maskPlan(item, name, isSecret, found));
+  if (typeof value === "object" && value !== null) {
+    const isAllSecret = isSecret || ALL_SECRET.has(name);
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [maskUrl(key), maskPlan(item, key, isAllSecret, found)]),
+    );
+  }
+  if (typeof value !== "string" && typeof value !== "number") return value;
+  const text = String(value);
+  if (isCredentialName(name) && maskValue(name, text) === MASK) {
+    found.add(text.replace(/^(Bearer|Basic) +/i, ""));
+    return MASK;
+  }
+  if (isSecret || text.includes("PRIVATE KEY-----")) return MASK;
+  if (typeof value === "number") return value;
+  return maskCredentials(maskUrl(text.slice(0, MAX_TEXT_CHARS)), null) + (text.length > MAX_TEXT_CHARS ? "…" : "");
+}
+
+function maskSummary(value: unknown, name: string, mask: (text: string) => string, depth = 0): unknown {
+  if (typeof value === "string") return FREE_TEXT.has(name) ? maskText(value, name === "metric", mask) : value;
+  if (Array.isArray(value)) return value.map((item) => maskSummary(item, name, mask, depth + 1));
+  if (typeof value !== "object" || value === null) return value;
+  const hasFreeKeys = depth === 1 && FREE_KEYS.has(name);
+  const entries = new Map<string, unknown>();
+  for (const [key, item] of Object.entries(value)) {
+    const shown = hasFreeKeys ? maskText(key, name === "metrics", mask) : key;
+    // Two names that differ only in a credential must both keep their figures.
+    let unique = shown;
+    for (let n = 2; entries.has(unique); n++) unique = `${shown} (${n})`;
+    entries.set(unique, maskSummary(item, key, mask, depth + 1));
+  }
+  return Object.fromEntries(entries);
+}
+
+/** The name of a metric stays as it is, because readers look it up. Only the tags of its selector are masked. */
+function maskText(text: string, isSelector: boolean, mask: (text: string) => string): string {
+  return isSelector ? text.replace(/\{.*/s, (tags) => mask(tags)) : mask(text);
+}

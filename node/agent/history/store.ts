@@ -1,0 +1,233 @@
+// Keeps stored runs as files in one directory, which several agents may share. A failure is logged and never thrown.
+
+import { randomBytes } from "node:crypto";
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { fileReason } from "../../common/file-errors.ts";
+import { MAX_CALL_BYTES } from "../../mesh/network.ts";
+import type { HistoryConfig } from "../config/config.ts";
+import type { Logger } from "../log.ts";
+import {
+  bestOf,
+  type Copy,
+  type Entry,
+  entryOf,
+  exactIdOf,
+  fileNameOf,
+  NewerFormatError,
+  readStoredRun,
+} from "./stored-run.ts";
+
+/** A run must fit into one call to another agent, together with its header. */
+const MAX_FILE_BYTES = MAX_CALL_BYTES - 4096;
+/** A temporary file of this age was left by an agent that died while it wrote. */
+const ABANDONED_MS = 3_600_000;
+/** After a failed write the agent takes no copies for this long, so that other agents store them instead. */
+const RETRY_AFTER_MS = 60_000;
+
+export class Store {
+  readonly #config: HistoryConfig;
+  readonly #runs: string;
+  readonly #log: Pick<Logger, "warn">;
+  /** This holds what each file contained when it was first read. */
+  readonly #files = new Map<string, Entry | "damaged" | "newer">();
+  /** Operations run one after another, so a disk that hangs takes only one thread of libuv's pool. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #disk: string | null = null;
+  #failedAtMs = Number.NEGATIVE_INFINITY;
+  #lastWarning = "";
+
+  constructor(config: HistoryConfig, log: Pick<Logger, "warn">) {
+    this.#config = config;
+    this.#runs = join(config.directory, "runs");
+    this.#log = log;
+  }
+
+  /** Returns a name that is the same for all agents that share the directory, or null if it cannot be written. */
+  disk(): Promise<string | null> {
+    return this.#inTurn(async () => {
+      if (performance.now() < this.#failedAtMs + RETRY_AFTER_MS) return null;
+      return (this.#disk ??= await this.#writing(async () => {
+        const file = join(this.#config.directory, "id");
+        await writeFile(file, randomBytes(16).toString("hex"), { flag: "wx" }).catch(unless("EEXIST"));
+        // An existing id says nothing about a disk that has since become read-only.
+        await this.#write(null, Buffer.from("{}"));
+        return (await readFile(file, "latin1")).slice(0, 32);
+      }));
+    });
+  }
+
+  /** Returns the best copy of each run, the newest first. It sees what other agents have written to the directory. */
+  entries(): Promise<Entry[]> {
+    return this.#inTurn(() => this.#scan());
+  }
+
+  /** Returns those of the offered copies that this store lacks and would not remove at once. */
+  wanted(offered: readonly Copy[]): Promise<Copy[]> {
+    return this.#inTurn(async () => {
+      const own = await this.#scan();
+      const revisions = new Map(own.map((copy) => [exactIdOf(copy), copy.revision]));
+      return this.#retained(bestOf([...own, ...offered])).filter(
+        (copy) => copy.revision > (revisions.get(exactIdOf(copy)) ?? -1) && !this.#isNewer(copy),
+      );
+    });
+  }
+
+  /** Returns the content of a copy, or null if it has vanished or has been damaged since it was listed. */
+  read({ run, publishedAtMs }: Pick<Copy, "run" | "publishedAtMs">): Promise<Buffer | null> {
+    return this.#inTurn(async () => {
+      const same = this.#held().filter(([, entry]) => entry.run === run && entry.publishedAtMs === publishedAtMs);
+      for (const [name] of same.sort(([, a], [, b]) => b.revision - a.revision)) {
+        const bytes = await this.#load(name);
+        if (bytes !== null) return bytes;
+      }
+      return null;
+    });
+  }
+
+  /** Writes a run and removes what exceeds the limits. Resolves to whether it was written. Rejects if it is invalid. */
+  async put(bytes: Uint8Array, isSuperseded = false): Promise<boolean> {
+    const entry = { ...entryOf(readStoredRun(bytes), bytes.length), isSuperseded };
+    if (!this.#fits(entry)) {
+      this.#warn(
+        `the run ${entry.run} is not stored, because its ${bytes.length} bytes exceed the limit of the history`,
+      );
+      return false;
+    }
+    return this.#inTurn(async () => {
+      await this.#scan();
+      if (this.#isNewer(entry)) return false;
+      const isWritten = await this.#writing(async () => {
+        await this.#write(fileNameOf(entry), bytes);
+        this.#files.set(fileNameOf(entry), entry);
+        await this.#prune();
+        return true;
+      });
+      return isWritten ?? false;
+    });
+  }
+
+  /** Marks the earlier runs with this id, so that nobody who asks for the new run gets one of them. */
+  supersede(run: string, publishedAtMs: number): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#scan();
+      for (const [name, entry] of this.#held()) {
+        if (entry.run !== run || entry.publishedAtMs >= publishedAtMs || entry.isSuperseded) continue;
+        const marked = { ...entry, isSuperseded: true };
+        this.#files.set(name, marked);
+        const to = join(this.#runs, fileNameOf(marked));
+        await this.#writing(() => rename(join(this.#runs, name), to).catch(unless("ENOENT")));
+      }
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+
+  #held(): [name: string, entry: Entry][] {
+    return [...this.#files].filter((file): file is [string, Entry] => typeof file[1] === "object");
+  }
+
+  #isNewer(copy: Copy): boolean {
+    return this.#files.get(fileNameOf(copy)) === "newer";
+  }
+
+  #fits({ sizeBytes }: Copy): boolean {
+    return sizeBytes <= Math.min(MAX_FILE_BYTES, this.#config.maxBytes);
+  }
+
+  /** Returns the newest runs that are within both limits. */
+  #retained<T extends Copy>(newestFirst: readonly T[]): T[] {
+    let totalBytes = 0;
+    return newestFirst
+      .filter((copy) => this.#fits(copy))
+      .filter(({ sizeBytes }, i) => i < this.#config.maxRuns && (totalBytes += sizeBytes) <= this.#config.maxBytes);
+  }
+
+  async #scan(): Promise<Entry[]> {
+    const names = await readdir(this.#runs).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") this.#warn(`the history in ${this.#runs} is not read: ${fileReason(error, "read")}`);
+      return [];
+    });
+    const present = new Set(names.filter((name) => name.endsWith(".json")));
+    for (const name of this.#files.keys()) if (!present.has(name)) this.#files.delete(name);
+    for (const name of present) if (!this.#files.has(name)) await this.#load(name);
+    return bestOf(this.#held().map(([, entry]) => entry));
+  }
+
+  async #load(name: string): Promise<Buffer | null> {
+    const file = join(this.#runs, name);
+    try {
+      const status = await stat(file);
+      if (!status.isFile()) throw new Error("it is not a file");
+      if (status.size > MAX_FILE_BYTES) throw new Error("it is too large");
+      const bytes = await readFile(file);
+      const known = this.#files.get(name);
+      const isSuperseded = name.endsWith(".superseded.json") || (typeof known === "object" && known.isSuperseded);
+      this.#files.set(name, { ...entryOf(readStoredRun(bytes), bytes.length), isSuperseded });
+      return bytes;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      // Another agent may just have removed the file, and a lack of file descriptors says nothing about it.
+      if (code === "ENOENT" || code === "EMFILE") this.#files.delete(name);
+      else this.#files.set(name, error instanceof NewerFormatError ? "newer" : "damaged");
+      if (code !== "ENOENT") this.#warn(`the stored run ${file} is skipped: ${fileReason(error, "read")}`);
+      return null;
+    }
+  }
+
+  /** The file gets its name only once it is complete and on the disk. Without a name, this only tests the disk. */
+  async #write(name: string | null, bytes: Uint8Array): Promise<void> {
+    const temporary = join(this.#runs, `.${randomBytes(8).toString("hex")}.tmp`);
+    try {
+      await writeFile(temporary, bytes, { flag: "wx", mode: 0o600, flush: name !== null });
+      if (name !== null) await rename(temporary, join(this.#runs, name));
+    } finally {
+      await rm(temporary, { force: true });
+    }
+  }
+
+  /** Damaged files and those of newer versions are left for a person to look at. */
+  async #prune(): Promise<void> {
+    const held = this.#held();
+    const kept = this.#retained(bestOf(held.map(([, entry]) => entry)));
+    const revisions = new Map(kept.map((copy) => [exactIdOf(copy), copy.revision]));
+    for (const [name, entry] of held) {
+      if (revisions.get(exactIdOf(entry)) === entry.revision) continue;
+      await rm(join(this.#runs, name), { force: true });
+      this.#files.delete(name);
+    }
+    for (const name of await readdir(this.#runs)) {
+      if (!/^\.[0-9a-f]{16}\.tmp$/.test(name)) continue;
+      const status = await stat(join(this.#runs, name)).catch(unless("ENOENT"));
+      if (status && Date.now() - status.mtimeMs > ABANDONED_MS) await rm(join(this.#runs, name), { force: true });
+    }
+  }
+
+  async #writing<T>(work: () => Promise<T>): Promise<T | null> {
+    try {
+      await mkdir(this.#runs, { recursive: true, mode: 0o700 });
+      return await work();
+    } catch (error) {
+      this.#failedAtMs = performance.now();
+      this.#disk = null;
+      const hint = "choose another --state-dir, or turn the history off with --history-runs 0";
+      this.#warn(`this agent cannot store runs in ${this.#runs}: ${fileReason(error, "write")}; ${hint}`);
+      return null;
+    }
+  }
+
+  #warn(message: string): void {
+    if (message !== this.#lastWarning) this.#log.warn(message);
+    this.#lastWarning = message;
+  }
+}
+
+function unless(code: string): (error: NodeJS.ErrnoException) => undefined {
+  return (error) => {
+    if (error.code !== code) throw error;
+  };
+}

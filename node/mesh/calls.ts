@@ -1,0 +1,91 @@
+// Sends one request to another agent and returns its response, on a stream of their own. The history of runs uses this.
+//
+// Each message is its length and then chunks. The receiver asks for every chunk after the first with one byte, so a
+// heartbeat that shares the connection never waits behind more than one chunk.
+
+import type { Stream } from "@libp2p/interface";
+import { byteStream } from "@libp2p/utils";
+import type { Host } from "./host.ts";
+import { type CallNetwork, MAX_CALL_BYTES, type Reachable } from "./network.ts";
+import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
+
+const PROTOCOL = "/loadswarm/history/1";
+const CHUNK_BYTES = 128 * 1024;
+/** An agent receives this many bytes of requests at once, and refuses more. Their senders try again later. */
+const MAX_RECEIVING_BYTES = 2 * MAX_CALL_BYTES;
+
+export class Calls implements CallNetwork {
+  readonly #host: Host;
+  readonly #events: StreamEvents;
+  #receivingBytes = 0;
+
+  constructor(host: Host, events: StreamEvents) {
+    this.#host = host;
+    this.#events = events;
+  }
+
+  serve(respond: (request: Buffer) => Promise<Uint8Array>): Promise<void> {
+    return this.#host.handle(PROTOCOL, (stream, { remotePeer }) => {
+      if (!this.#events.isMember(remotePeer.toString())) return abort(stream, new Error("the peer is no member"));
+      this.#respond(stream, respond).catch((cause: unknown) => abort(stream, cause));
+    });
+  }
+
+  async call(to: Reachable, request: Uint8Array): Promise<Buffer> {
+    const stream = await openStream(this.#host, this.#events, to, PROTOCOL);
+    try {
+      const channel = channelOf(stream);
+      await send(channel, request);
+      return await receive(channel, await readLength(channel));
+    } finally {
+      // The requester ends the stream, because only it knows that everything has arrived.
+      abort(stream, new Error("the call has ended"));
+    }
+  }
+
+  async #respond(stream: Stream, respond: (request: Buffer) => Promise<Uint8Array>): Promise<void> {
+    const channel = channelOf(stream);
+    const sizeBytes = await readLength(channel);
+    if (this.#receivingBytes + sizeBytes > MAX_RECEIVING_BYTES) throw new Error("too many requests are under way");
+    this.#receivingBytes += sizeBytes;
+    try {
+      await send(channel, await respond(await receive(channel, sizeBytes)));
+    } finally {
+      this.#receivingBytes -= sizeBytes;
+    }
+    // This read fails when the requester ends the stream, or when it has left the stream open for too long.
+    await readByte(channel);
+    throw new Error("the peer sent more than its request");
+  }
+}
+
+function channelOf(stream: Stream): Channel {
+  return byteStream(stream, { maxBufferSize: 2 * CHUNK_BYTES });
+}
+
+async function send(channel: Channel, message: Uint8Array): Promise<void> {
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(message.length);
+  await inTime((signal) => channel.write(length, { signal }));
+  for (let at = 0; at < message.length; at += CHUNK_BYTES) {
+    if (at > 0) await readByte(channel);
+    // The chunk is copied, so that no layer below can encrypt the caller's memory in place.
+    await inTime((signal) => channel.write(new Uint8Array(message.subarray(at, at + CHUNK_BYTES)), { signal }));
+  }
+}
+
+async function readLength(channel: Channel): Promise<number> {
+  const sizeBytes = (await inTime((signal) => channel.read({ bytes: 4, signal }))).getUint32(0);
+  if (sizeBytes > MAX_CALL_BYTES) throw new Error("the message is too large");
+  return sizeBytes;
+}
+
+async function receive(channel: Channel, sizeBytes: number): Promise<Buffer> {
+  const parts: Uint8Array[] = [];
+  for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
+    if (at > 0) await writeByte(channel, 1);
+    const bytes = Math.min(CHUNK_BYTES, sizeBytes - at);
+    parts.push(...(await inTime((signal) => channel.read({ bytes, signal }))));
+  }
+  return Buffer.concat(parts);
+}

@@ -1,0 +1,54 @@
+// Opens, reads and ends the streams that agents use beside their links, with a timeout on every step.
+
+import type { Stream } from "@libp2p/interface";
+import type { ByteStream } from "@libp2p/utils";
+import type { Host } from "./host.ts";
+import type { Reachable } from "./network.ts";
+
+/** A peer that takes longer for one step of a transfer is given up. */
+const STEP_TIMEOUT_MS = 10_000;
+
+export interface StreamEvents {
+  /** Resolves when an attempt to connect to the member has ended. */
+  dial(member: Reachable): Promise<void>;
+  isMember(peer: string): boolean;
+  malformed(peer: string, cause: Error): void;
+}
+
+export type Channel = ByteStream<Stream>;
+
+/** Opens a stream to a member, which is dialled if there is no connection to it. */
+export async function openStream(host: Host, events: StreamEvents, to: Reachable, protocol: string): Promise<Stream> {
+  const find = () => host.getConnections().find((one) => one.remotePeer.toString() === to.id && one.status === "open");
+  if (find() === undefined) await events.dial(to);
+  const connection = find();
+  if (connection === undefined) throw new Error("the peer cannot be reached");
+  return inTime((signal) => connection.newStream(protocol, { signal }));
+}
+
+export async function readByte(channel: Channel): Promise<number> {
+  return (await inTime((signal) => channel.read({ bytes: 1, signal }))).get(0);
+}
+
+export function writeByte(channel: Channel, byte: number): Promise<void> {
+  return inTime((signal) => channel.write(Uint8Array.of(byte), { signal }));
+}
+
+/** Runs one step with a timeout. `AbortSignal.timeout` would leave a timer behind for every chunk. */
+export async function inTime<T>(step: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
+  const timer = setTimeout(() => controller.abort(), STEP_TIMEOUT_MS).unref();
+  try {
+    return await step(controller.signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export function abort(stream: Stream, cause: unknown): void {
+  try {
+    stream.abort(cause instanceof Error ? cause : new Error(String(cause)));
+  } catch {
+    // libp2p throws if the connection is already gone, and then there is nothing to abort.
+  }
+}
