@@ -1,0 +1,78 @@
+// Runs plans on a swarm of three real agents, which all protocol cases share.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import type { Summary } from "../../../node/core/summary-type.ts";
+
+export class Swarm {
+  readonly #processes = new AgentProcesses();
+  /** This is the API of one of the agents. */
+  apiUrl = "";
+
+  async start(): Promise<void> {
+    const agents = [];
+    const flags = ["--workers", "1", "--log-level", "error"];
+    for (const name of ["one", "two", "three"])
+      agents.push(
+        await this.#processes.start({ env: process.env, name, join: agents.map(({ listen }) => listen), flags }),
+      );
+    for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
+    this.apiUrl = agents[1].apiUrl;
+  }
+
+  /** Publishes a plan, and returns the id of its run. */
+  async publish(plan: object): Promise<string> {
+    const response = await fetch(`${this.apiUrl}/api/v1/runs`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(plan),
+    });
+    const text = await response.text();
+    assert.ok(response.ok, text);
+    return JSON.parse(text).run;
+  }
+
+  async summary(run: string): Promise<Summary> {
+    const response = await fetch(`${this.apiUrl}/api/v1/runs/${run}`);
+    const summary = await response.json();
+    assert.ok(response.ok, JSON.stringify(summary));
+    return summary;
+  }
+
+  async stop(run: string): Promise<Summary> {
+    const response = await fetch(`${this.apiUrl}/api/v1/runs/${run}`, { method: "DELETE" });
+    assert.ok(response.ok, await response.text());
+    return this.ended(run);
+  }
+
+  /** Resolves to the summary of a run once it has ended. */
+  async ended(run: string): Promise<Summary> {
+    for (;;) {
+      await sleep(500);
+      const summary = await this.summary(run);
+      if (summary.state !== "scheduled" && summary.state !== "running") return summary;
+    }
+  }
+
+  async run(plan: object): Promise<Summary> {
+    return this.ended(await this.publish(plan));
+  }
+
+  end(): Promise<void> {
+    return this.#processes.end();
+  }
+}
+
+export async function until(condition: () => unknown, what: string, timeoutMs = 60_000): Promise<void> {
+  const endMs = Date.now() + timeoutMs;
+  while (!(await condition())) {
+    assert.ok(Date.now() < endMs, `timed out waiting until ${what}`);
+    await sleep(20);
+  }
+}
+
+/** Returns the failures of a run as lines of the form `kind: reason`. */
+export function failuresOf({ failures }: Summary): string[] {
+  return [...new Set(failures.map(({ kind, reason }) => `${kind}: ${reason}`))].sort();
+}
