@@ -4,7 +4,7 @@
 import type { LookupAddress } from "node:dns";
 import { type Socket, isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Connection, type ConnectionOptions, type SASLOptions, metadataV7 } from "@platformatic/kafka";
+import type { ConnectionOptions, SASLOptions } from "@platformatic/kafka";
 import { monotonicMs } from "../../base/clock.ts";
 import type { PreparedRequest } from "../../base/driver.ts";
 import { type Address, authorityOf, mapped } from "../../base/hosts.ts";
@@ -12,6 +12,7 @@ import { RequestError } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import { tlsOptionsOf } from "../broker/tls.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
+import { Connection, metadataV7 } from "./library.ts";
 
 /** The step's own timeout ends a request. The library's only notices a broker that has stopped answering a subscriber. */
 const MIN_REQUEST_TIMEOUT_MS = 30_000;

@@ -1,6 +1,6 @@
 // Reads all partitions of a Kafka topic for one subscriber, without a consumer group.
 
-import { type Connection, fetchV11, listOffsetsV4 } from "@platformatic/kafka";
+import { type Connection, type FetchResponse, fetchV11, listOffsetsV4 } from "./library.ts";
 
 /** A broker holds a fetch for this long if it has no record. It answers at once when one arrives. */
 const MAX_WAIT_MS = 500;
@@ -41,7 +41,7 @@ export class Reader {
     this.#offsets.clear();
   }
 
-  fetch(leader: Connection, partitions: readonly number[]): Promise<fetchV11.FetchResponse> {
+  fetch(leader: Connection, partitions: readonly number[]): Promise<FetchResponse> {
     const wanted = partitions.map((partition) => ({
       partition,
       currentLeaderEpoch: NONE,
@@ -53,7 +53,7 @@ export class Reader {
     return fetchV11.api.async(leader, MAX_WAIT_MS, 1, MAX_FETCH_BYTES, READ_UNCOMMITTED, 0, NONE, topics, [], "");
   }
 
-  deliver({ responses }: fetchV11.FetchResponse): void {
+  deliver({ responses }: FetchResponse): void {
     for (const { partitionIndex, records: batches } of responses[0]?.partitions ?? []) {
       for (const { firstOffset, lastOffsetDelta, attributes, records } of batches ?? []) {
         // A broker sends whole batches, so the first one may begin before the offset that was asked for.

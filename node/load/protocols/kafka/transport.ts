@@ -1,6 +1,6 @@
 // Produces and reads Kafka records for one VU. Each record is one request, and it is never sent again.
 
-import { type Connection, type MessageRecord, murmur2, produceV7 } from "@platformatic/kafka";
+import type { MessageRecord } from "@platformatic/kafka";
 import type { PreparedRequest } from "../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT, errorDetail } from "../../base/error-details.ts";
 import { RequestError } from "../../base/outcome.ts";
@@ -11,6 +11,7 @@ import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { Cluster, type Leaders } from "./cluster.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
+import { type Connection, murmur2, produceV7 } from "./library.ts";
 import { Reader } from "./reader.ts";
 
 type Receive = (payload: Uint8Array) => void;
