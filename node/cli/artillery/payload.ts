@@ -8,6 +8,8 @@ import { decodeText } from "../../common/text-encoding.ts";
 import { takeName, variableName } from "../../plan/syntax/template.ts";
 import { literal } from "../convert/plan-text.ts";
 import { readBlob } from "../plan-loading/blobs.ts";
+import { SEPARATORS, firstLines } from "../plan-loading/csv-header.ts";
+import { readRecords, valuesOf } from "../plan-loading/csv-records.ts";
 import { parseCsv } from "../plan-loading/csv.ts";
 import type { Place } from "./notes.ts";
 import { type Deferred, RESERVED, type Value } from "./scope.ts";
@@ -115,19 +117,40 @@ export class Payloads {
   }
 }
 
+/** A file that Artillery cannot read, or reads as one column, is read in the dialects that a plan accepts. */
 function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   const { cast: _, columns: __, ...options } = mapOf(spec["options"]);
+  const [path, width] = [String(spec["path"]), listOf(spec["fields"]).length];
+  let rows: string[][] = [];
+  let fault = "has no rows";
   try {
-    const rows: string[][] = parse(text, {
+    rows = parse(text, {
       skip_empty_lines: spec["skipEmptyLines"] !== false,
       from_line: spec["skipHeader"] === true ? 2 : 1,
       delimiter: String(spec["delimiter"] || ","),
+      record_delimiter: ["\r\n", "\n", "\r"],
       ...(options as object),
     });
-    if (rows.length > 0) return rows;
-    at.refuse(`${String(spec["path"])} has no rows`);
   } catch (error) {
-    at.refuse(`${String(spec["path"])} is not CSV as Artillery reads it: ${(error as Error).message.slice(0, 200)}`);
+    fault = `is not CSV as Artillery reads it: ${(error as Error).message.slice(0, 200)}`;
+  }
+  const isDoubtful = rows.length === 0 || (rows[0]!.length === 1 && width > 1) || /^sep=/.test(text);
+  const guessed = isDoubtful ? guessedRows(text, spec, width) : null;
+  if (guessed !== null) at.note(`${path} was read as a spreadsheet writes it, which Artillery would not do`);
+  else if (rows.length === 0) at.refuse(`${path} ${fault}`);
+  else if (width > 1 && rows.some((row) => row.every((cell) => cell === "")))
+    at.note(`${path} has a row without any value, which users get as they do under Artillery`);
+  return guessed ?? (rows.length === 0 ? null : rows);
+}
+
+/** The separator is the first one that gives every row a value for each field. */
+function guessedRows(text: string, spec: Values, width: number): string[][] | null {
+  const { lines, declared = spec["delimiter"] } = firstLines(text);
+  if (lines[0] === undefined) return null;
+  for (const separator of declared ? [String(declared)] : SEPARATORS) {
+    const { records, error } = readRecords(lines[0], separator);
+    const rows = valuesOf(records).slice(spec["skipHeader"] === true ? 1 : 0);
+    if (error === null && rows.length > 0 && rows.every((row) => row.length >= width)) return rows;
   }
   return null;
 }

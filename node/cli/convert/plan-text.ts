@@ -8,7 +8,11 @@ const MAX_LINE_CHARS = 80;
 
 /** Returns a name that a plan or a scenario may have. */
 export function plainName(wanted: string, fallback: string): string {
-  const words = wanted.match(/[A-Za-z0-9._]+/g) ?? [];
+  const words =
+    wanted
+      .normalize("NFKD")
+      .replace(/\p{M}/gu, "")
+      .match(/[A-Za-z0-9._]+/g) ?? [];
   return words.join("-").slice(0, 64) || fallback;
 }
 

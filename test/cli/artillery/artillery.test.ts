@@ -124,6 +124,18 @@ describe("the plan", () => {
     });
   });
 
+  it("has the rows of a payload as a spreadsheet saved it, with a note if Artillery would not read them", async () => {
+    for (const [text, isNoted] of [
+      ["a,1\r\nb,2\n", false],
+      ["a;1\nb;2\n  \n", true],
+      ["sep=|\na|1\nb|2\n", true],
+    ]) {
+      write("rows.csv", text);
+      const { plan, err } = await convert({ config: "payload: { path: rows.csv, fields: [x, y] }" });
+      assert.deepEqual([plan.data.payload.rows.join(" "), /spreadsheet/.test(err)], ["a,1 b,2", isNoted]);
+    }
+  });
+
   it("takes --overrides, whose lists replace those of the file", async () => {
     const config = "phases: [{ pause: 1 }, { pause: 1 }]";
     const flags = ["--overrides", '{"config":{"phases":[{"duration":5,"arrivalRate":7}]}}'];

@@ -111,7 +111,7 @@ function compileSearch(
   wantsAll: boolean,
 ): Finder["find"] {
   const regex = new RegExp(pattern, wantsAll ? `${flags}g` : flags);
-  // The value is the first group if there is one, as in k6's and Artillery's examples, and otherwise the whole match.
+  // The value is the first group if there is one, and otherwise the whole match.
   // There is no value if the group did not participate in the match.
   const valueOf = (match: RegExpExecArray | null): string | undefined =>
     typeof group === "string" ? match?.groups?.[group] : match?.[group ?? (match.length > 1 ? 1 : 0)];
