@@ -22,6 +22,9 @@ const TRENDS: ReadonlyMap<string, string> = new Map([
 const COUNTERS: ReadonlyMap<string, readonly [metric: string, aggregation: string]> = new Map([
   ["http.requests", ["http_reqs", "count"]],
   ["http.request_rate", ["http_reqs", "rate"]],
+  ["websocket.messages_sent", ["ws_msgs_sent", "count"]],
+  ["websocket.send_rate", ["ws_msgs_sent", "rate"]],
+  ["websocket.messages_received", ["ws_msgs_received", "count"]],
   ["vusers.created", ["iterations", "count"]],
   ["vusers.skipped", ["dropped_iterations", "count"]],
 ]);
