@@ -12,7 +12,7 @@ export const FILES = execFileSync("git", ["ls-files", "-co", "--exclude-standard
   .split("\n")
   .filter((file) => existsSync(join(ROOT, file)) && statSync(join(ROOT, file)).isFile());
 
-export const CODE_FILES = FILES.filter((file) => /\.m?[tj]s$/.test(file));
+export const CODE_FILES = FILES.filter((file) => /\.(m?[tj]s|tsx)$/.test(file));
 
 export const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
@@ -27,7 +27,7 @@ export interface Import {
 
 /** Static, dynamic and type-only imports all count, and so do files that are started by their URL. */
 function importsOf(from: string): Import[] {
-  const pattern = /(?:\bfrom |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.m?[tj]s)"/gm;
+  const pattern = /(?:\bfrom |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.(?:m?[tj]s|tsx))"/gm;
   return [...read(from).matchAll(pattern)].map(([, imported, spawned]) => {
     const specifier = imported ?? spawned!;
     const isPackage = !specifier.startsWith(".");

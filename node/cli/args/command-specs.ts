@@ -20,7 +20,7 @@ import {
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 import { SCRIPT_OPTIONS } from "./script-options.ts";
-import { ENV, INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE } from "./source-options.ts";
+import { DRY_RUN, ENV, INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE, URL_LOAD } from "./source-options.ts";
 
 const [ENVIRONMENT, ...ARTILLERY_INPUTS] = ARTILLERY_OPTIONS;
 const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;
@@ -46,6 +46,7 @@ export const COMMAND_SPECS = {
     ],
     options: [
       ...SOURCE,
+      DRY_RUN,
       AGENTS,
       {
         name: "ui",
@@ -89,6 +90,7 @@ export const COMMAND_SPECS = {
       OPERATOR_KEY,
       MIN_AGENTS,
       ...SOURCE,
+      DRY_RUN,
       ...OUTPUTS,
     ],
   },
@@ -195,6 +197,7 @@ export const COMMAND_SPECS = {
         help: "run only these scenarios (default: all)",
         flagOnly: true,
       },
+      ...URL_LOAD,
       ...REQUEST,
       ...INPUTS,
       ...SCRIPT_OPTIONS,

@@ -20,6 +20,7 @@ const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
 
 export async function command({ values, positionals, io }: Invocation<"publish">): Promise<number> {
   const [source] = positionals as [string];
+  if (values["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, values, io);
   const file = maskUrl(source);
   const plan = await loadSource(source, values, io);
   if (values.out.length > 0)

@@ -16,6 +16,7 @@ import { loadSource } from "../source/source.ts";
 
 export async function command({ values: given, positionals, io }: Invocation<"run">): Promise<number> {
   const [source] = positionals as [string];
+  if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io);
   const isScript = isScriptFile(source);
   const pushes = isScript ? (await import("../script/outputs.ts")).remoteWriteOf(given.out, io) : {};
   const preparing = prepare(source, given, io);

@@ -22,7 +22,7 @@ export function spawnThread(settings: WorkerSettings): Worker {
   const spare = spares.pop();
   // A thread that has exited has the id -1.
   if (spare === undefined || spare.thread.threadId < 0) return create(settings, []);
-  spare.port.postMessage(settings);
+  spare.port.postMessage(settings, []);
   return spare.thread;
 }
 
