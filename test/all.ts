@@ -8,6 +8,7 @@ import { globSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
+import { PRIVATE_FOLDERS } from "./support/cli.ts";
 
 /** `npm run hostile` runs these, because they take too long. */
 const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
@@ -25,7 +26,7 @@ const ALONE = [
 const all = new Set(globSync("test/**/*.test.ts", { exclude: LEFT_OUT }).sort());
 const [pure, alone] = [PURE, ALONE].map((patterns) => all.intersection(new Set(globSync(patterns))));
 // The compile cache saves each test process from stripping the types of the same modules again.
-const env = { ...process.env, NODE_COMPILE_CACHE: resolve("node_modules/.cache/node") };
+const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve("node_modules/.cache/node") };
 
 function start(files: Set<string>, concurrency: number, stdout: "inherit" | "pipe") {
   const args = ["--test", `--test-concurrency=${concurrency}`, ...process.argv.slice(2), ...[...files].sort()];

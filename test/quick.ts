@@ -3,6 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { PRIVATE_FOLDERS } from "./support/cli.ts";
 
 /** These tests start swarms, wait on real timers or try many seeds. Only `npm test` runs them. */
 const SLOW = [
@@ -31,5 +32,5 @@ const slow = new Set(globSync(SLOW));
 const files = globSync("test/**/*.test.ts").filter((file) => !slow.has(file));
 const args = ["--test", `--test-concurrency=${availableParallelism()}`, ...files];
 // The compile cache saves each test process from stripping the types of the same modules again.
-const env = { ...process.env, NODE_COMPILE_CACHE: "node_modules/.cache/node" };
+const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: "node_modules/.cache/node" };
 process.exitCode = spawnSync(process.execPath, args, { stdio: "inherit", env }).status ?? 1;

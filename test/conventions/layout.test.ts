@@ -16,19 +16,19 @@ const LAYERS: Record<string, string[]> = {
     "cli package",
     "api",
     "agent",
-    "mesh script",
+    "console mesh script",
     "summary wire",
     "core load",
     "plan metrics",
     "common",
   ],
   "node/agent": [".", "runs", "files history metrics observe runtime", "config", "run-view.ts log.ts version.ts"],
-  "node/api": [".", "access"],
+  "node/api": ["start.ts", "server.ts", "pages.ts", "console", ".", "access"],
   "node/cli": [
     "cli.ts",
     "commands",
     "invocation.ts",
-    "breakpoint",
+    "breakpoint upload",
     "capacity convert debug local source",
     "artillery",
     "client script",
@@ -58,11 +58,19 @@ const LAYERS: Record<string, string[]> = {
     ".",
   ],
   "node/load/flow": [".", "checks", "values"],
-  "node/load/protocols": [".", "grpc socket", "http"],
+  "node/load/protocols": [
+    ".",
+    "amqp kafka nats redis",
+    "broker mqtt ws",
+    "grpc socket sse",
+    "row.ts",
+    "http-options.ts",
+    "http",
+  ],
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/load/script": [
     ".",
-    "modules",
+    "grpc modules ws",
     "http",
     "vu",
     "encoding.ts experimental html program",
@@ -76,12 +84,14 @@ const LAYERS: Record<string, string[]> = {
     "document normalise warnings",
     "protocols",
     "requests.ts",
-    "files.ts schema schedule steps.ts",
+    "schedule",
+    "files.ts schema steps.ts",
     "syntax",
     ".",
   ],
   "node/script": ["compile", "jslib options ."],
   "node/script/jslib": [".", "shared"],
+  "node/console": [".", "views", "run start", "base"],
   sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
@@ -113,6 +123,7 @@ const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/
 /** Users start or import these files. The bundler finds the modules in node/script/jslib by their URLs. */
 const ENTRY_POINTS = [
   "node/main.ts",
+  "node/cli/upload/main.ts",
   ...["launcher.mjs", "library.mjs", "library.d.mts"].map((file) => `node/package/${file}`),
 ];
 
@@ -137,7 +148,7 @@ describe("imports", () => {
       assert.deepEqual(unplaced, [], "these files have no layer");
       const upwards = LOCAL_IMPORTS.filter(({ from, to }) => {
         // Any layer may start the program as a new process.
-        if (!isInside(from) || !isInside(to) || to === "node/main.ts") return false;
+        if (!isInside(from) || !isInside(to) || ENTRY_POINTS.includes(to)) return false;
         const [importer, imported] = [placeOf(folder, from), placeOf(folder, to)];
         return importer.entry !== imported.entry && imported.layer <= importer.layer;
       });

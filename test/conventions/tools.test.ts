@@ -16,4 +16,6 @@ it("all code is formatted (`npm run format` does that)", () => assertPasses("oxf
 
 it("all code passes the linter, tests included", () => assertPasses("oxlint/bin/oxlint", "--quiet", "."));
 
-it("the source passes the type checker", () => assertPasses("typescript/bin/tsc", "-p", "tsconfig.json"));
+it("the source passes the type checker", () => {
+  for (const project of [".", "node/console"]) assertPasses("typescript/bin/tsc", "-p", project);
+});

@@ -9,6 +9,13 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const MAIN = join(ROOT, "node/main.ts");
 
+/** Tests neither store runs in the developer's history nor read the hosts that the developer has allowed. */
+export const PRIVATE_FOLDERS = {
+  LOADSWARM_HISTORY_RUNS: "0",
+  XDG_STATE_HOME: join(tmpdir(), `loadswarm-test-state-${process.pid}`),
+  XDG_CONFIG_HOME: join(tmpdir(), `loadswarm-test-config-${process.pid}`),
+};
+
 export interface Finished {
   readonly code: number | null;
   readonly stdout: string;
@@ -33,7 +40,7 @@ export function temporaryFolder(): string {
 
 function environment(): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !name.startsWith("LOADSWARM_"));
-  return { ...Object.fromEntries(own), NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node") };
+  return { ...Object.fromEntries(own), ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node") };
 }
 
 function finished(child: ReturnType<typeof spawn>): Promise<Finished> {

@@ -139,7 +139,11 @@ function start(message: StartMessage): void {
   holdsFiles ||= !runsScripts && message.plan.files !== undefined;
   // A thread that replaces another has not loaded the script yet.
   if (runsScripts && preloaded === undefined) preload({ ...message, inputs: message.inputs ?? NO_INPUTS });
+  // A run loads the libraries of its protocols, which can take seconds on a busy machine.
+  pulses[IS_LOADING] = 1;
   runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
+  pulses[0]!++;
+  pulses[IS_LOADING] = 0;
   warmup?.prepare(message);
 }
 
