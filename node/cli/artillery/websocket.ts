@@ -50,6 +50,8 @@ function openingOf(connect: Values, context: FlowContext, at: Place): Values {
   const rest = /^\{\{\s*target\s*\}\}(.*)$/s.exec(text)?.[1];
   // The path of an HTTP target is a base path, which the plan puts before the step's path.
   const path = (splitWsTarget(target)?.path ?? "") + (rest === undefined ? "" : urlTemplate(rest, context, at));
+  if (rest === "" && /^https?:\/\/[^/]*\/.*[^/]$/.test(target))
+    at.note("connects to the target's path with a / after it; write the target with ws:// to avoid that");
   return {
     ws: rest === undefined ? urlTemplate(text, context, at) : path.replace(/^(?!\/)/, "/"),
     defaults: false,
