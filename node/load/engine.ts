@@ -10,6 +10,7 @@ import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { compileFlows } from "./flow/flow.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
+import { libraryLeadMs } from "./protocols/broker/lead.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
@@ -91,7 +92,8 @@ export class LoadEngine {
    */
   leadMs(plan: Plan): number {
     if (plan.script !== undefined) return 0;
-    return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, warmupLeadMs(plan, this.#options.workers));
+    const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
+    return Math.max(protosLeadMs, libraryLeadMs(plan), warmupLeadMs(plan, this.#options.workers));
   }
 
   /** Starts a run, or updates the shares, rate and end of a run that is already known. */
