@@ -3,6 +3,7 @@
 import { PHASES } from "../../metrics/results.ts";
 import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, RequestStep } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -33,7 +34,7 @@ const K6_METRICS = [
 ];
 
 /** These metrics are declared for every script, and like k6 the summary lists them only if they have data. */
-const LISTED_WITH_DATA = new Set([...K6_METRICS, GROUP_DURATION, "vus"]);
+const LISTED_WITH_DATA = new Set([...K6_METRICS, GROUP_DURATION, "vus", ...Object.keys(WS_METRICS), "ws_ping"]);
 
 /** These stand for a metric without data. A gauge has no such value. */
 const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
@@ -112,8 +113,10 @@ function metricOf(metric: string, reading: Reading, seconds: number, stats: read
 export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
   const protocols = new Map(planned.map(({ step }) => [step.name, protocolOf(step)]));
   const byName = readings.requests.by("name");
+  // The name of a script's WebSocket has only bytes, because k6 does not count it as a request.
+  const recorded = [...byName].filter(([, series]) => countOf(series, "count") + countOf(series, "unanswered") > 0);
   return Object.fromEntries(
-    namesOf(protocols.keys(), byName.keys()).map((name) => {
+    namesOf(protocols.keys(), new Map(recorded).keys()).map((name) => {
       const series = byName.get(name) ?? [];
       const row = {
         protocol: protocols.get(name) ?? (tagOf(series[0]!, "protocol") || "http"),

@@ -69,6 +69,8 @@ export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ["group_duration", "trend"],
   ["vus", "gauge"],
   ["vus_max", "gauge"],
+  ...Object.entries(WS_METRICS),
+  ["ws_ping", "trend"],
 ]);
 
 /** A plan with `observe` has these metrics. The CPU is in percent of one core, and the memory in bytes. */

@@ -1,0 +1,153 @@
+// Measures WebSocket echoes per CPU-second beside real k6 and a bare loop over the `ws` library, and the memory of idle
+// connections. The tools take turns against one server, and each figure covers the whole command.
+//
+//   node bench/protocols/ws.ts [--only echo,memory] [--rounds 3] [--seconds 15]
+
+import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import type { AddressInfo } from "node:net";
+import { homedir, tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { positive } from "../peers/command.ts";
+import { measure } from "../peers/measure.ts";
+import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
+import { median } from "../peers/results.ts";
+
+const require = createRequire(import.meta.url);
+const LOADSWARM = [fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url)), "run", "--workers", "1"];
+const CACHED_K6 = join(homedir(), ".cache/loadswarm-k6/bin/k6");
+const K6 = [existsSync(CACHED_K6) ? CACHED_K6 : "k6", "run", "--quiet", "--no-usage-report"];
+const TIMEOUT_MS = 180_000;
+const CONNECTIONS = 50;
+const MESSAGE = "m".repeat(100);
+const IDLE_CONNECTIONS = 10_000;
+const GOALS = { timesK6: 4, shareOfBareLoop: 0.7, idleMB: 250 };
+
+interface Bench {
+  readonly url: string;
+  /** The server counts these, and the tools' own counts are not used. */
+  readonly counts: { messages: number; open: number; mostOpen: number };
+  /** Runs a command with a file of this name and text as its last argument. */
+  run(argv: readonly string[], name: string, text: string): Promise<{ cpuSeconds: number; residentMB: number }>;
+}
+
+/** Returns true if every goal is met. */
+export async function run(args: string[] = []): Promise<boolean> {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text, seconds: text } });
+  const [rounds, seconds] = [positive(values.rounds ?? "3", "--rounds"), positive(values.seconds ?? "15", "--seconds")];
+  const only = values.only?.split(",") ?? ["echo", "memory"];
+  const pins = cores();
+  pinSelfToTargetCore(pins);
+  const counts = { messages: 0, open: 0, mostOpen: 0 };
+  const server = new (require("ws").WebSocketServer)({ host: "127.0.0.1", port: 0, backlog: IDLE_CONNECTIONS });
+  server.on("connection", (socket: NodeJS.EventEmitter & { send(data: Buffer, options: object): void }) => {
+    counts.mostOpen = Math.max(counts.mostOpen, ++counts.open);
+    socket.on("close", () => counts.open--).on("error", () => {});
+    socket.on("message", (data: Buffer, binary: boolean) => {
+      counts.messages++;
+      socket.send(data, { binary });
+    });
+  });
+  await once(server, "listening");
+  const cwd = mkdtempSync(join(tmpdir(), "loadswarm-bench-ws-"));
+  const bench: Bench = {
+    url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    counts,
+    async run(argv, name, source) {
+      writeFileSync(join(cwd, name), source);
+      counts.messages = counts.mostOpen = 0;
+      let residentMB = 0;
+      const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
+      const cost = await measure({ argv: pinned(pins.generator, [...argv, name]), cwd }, TIMEOUT_MS, { onMemory });
+      if (cost.exitCode !== 0) throw new Error(`${name} exited with ${cost.exitCode}: ${cost.output}`);
+      return { cpuSeconds: cost.userSeconds + cost.systemSeconds, residentMB };
+    },
+  };
+  try {
+    const isFast = !only.includes("echo") || (await compareEchoes(bench, rounds, seconds));
+    return (!only.includes("memory") || (await measureIdle(bench))) && isFast;
+  } finally {
+    server.close();
+    rmSync(cwd, { recursive: true });
+  }
+}
+
+/** Each tool keeps one message in flight on each connection, and measures every round trip. */
+function echoTools(url: string, seconds: number): Record<string, Parameters<Bench["run"]>> {
+  const load = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s`, gracefulStop: "1s" };
+  const flow = [{ ws: "/", keep: "vu", send: MESSAGE, wait: true }];
+  const script = `import ws from "k6/ws";
+    import { Trend } from "k6/metrics";
+    export const options = ${JSON.stringify({ scenarios: { load } })};
+    const roundTrip = new Trend("round_trip", true);
+    export default function () {
+      ws.connect("${url}", (socket) => {
+        let sentMs;
+        const send = () => { sentMs = Date.now(); socket.send("${MESSAGE}"); };
+        socket.on("open", send);
+        socket.on("message", () => { roundTrip.add(Date.now() - sentMs); send(); });
+        socket.setTimeout(() => socket.close(), ${seconds * 1000});
+      });
+    }`;
+  const bareLoop = `const WebSocket = require(${JSON.stringify(require.resolve("ws"))});
+    for (let i = 0; i < ${CONNECTIONS}; i++) {
+      const socket = new WebSocket("${url}", { perMessageDeflate: false });
+      const send = () => socket.send("${MESSAGE}");
+      socket.on("open", send).on("message", send);
+    }
+    setTimeout(() => process.exit(), ${seconds * 1000});`;
+  return {
+    plan: [
+      LOADSWARM,
+      "plan.json",
+      JSON.stringify({ name: "echo", target: url, scenarios: { load: { ...load, flow } } }),
+    ],
+    script: [LOADSWARM, "script.js", script],
+    k6: [K6, "k6.js", script],
+    "bare loop": [[process.execPath], "bare.cjs", bareLoop],
+  };
+}
+
+async function compareEchoes(bench: Bench, rounds: number, seconds: number): Promise<boolean> {
+  const tools = Object.entries(echoTools(bench.url, seconds));
+  const figures = new Map(tools.map(([name]) => [name, [] as number[]]));
+  for (let round = 0; round < rounds; round++) {
+    for (const [name, command] of round % 2 === 0 ? tools : tools.toReversed()) {
+      const { cpuSeconds } = await bench.run(...command);
+      figures.get(name)!.push(bench.counts.messages / cpuSeconds);
+    }
+  }
+  const each = [...figures].map(([name, all]) => `${name} ${Math.round(median(all)).toLocaleString("en-US")}`);
+  console.log(`WebSocket echoes per CPU-second: ${each.join(", ")}`);
+  const compare = (ours: string, other: string, goal?: number): boolean => {
+    const ratios = figures.get(ours)!.map((figure, round) => figure / figures.get(other)![round]!);
+    const isMet = median(ratios) >= (goal ?? 0);
+    const verdict = goal === undefined ? "" : `, goal ${goal} x${isMet ? "" : " MISSED"}`;
+    const all = ratios.map((ratio) => ratio.toFixed(2)).join(" ");
+    console.log(`  ${ours} to ${other}: ${median(ratios).toFixed(2)} x (${all})${verdict}`);
+    return isMet;
+  };
+  const results = [compare("plan", "k6", GOALS.timesK6), compare("plan", "bare loop", GOALS.shareOfBareLoop)];
+  return compare("script", "k6") && results.every(Boolean);
+}
+
+async function measureIdle(bench: Bench): Promise<boolean> {
+  const stages = [
+    { duration: "10s", target: IDLE_CONNECTIONS },
+    { duration: "10s", target: IDLE_CONNECTIONS },
+  ];
+  const idle = { executor: "ramping-vus", stages, gracefulStop: "0s", flow: [{ ws: "/" }, { think: "1m" }] };
+  const plan = JSON.stringify({ name: "idle", target: bench.url, scenarios: { idle } });
+  const { residentMB } = await bench.run(LOADSWARM, "idle.json", plan);
+  const { mostOpen } = bench.counts;
+  const isMet = mostOpen >= IDLE_CONNECTIONS && residentMB <= GOALS.idleMB;
+  const verdict = `goal at most ${GOALS.idleMB} MB for ${IDLE_CONNECTIONS}${isMet ? "" : " MISSED"}`;
+  console.log(`${mostOpen} idle WebSocket connections: ${Math.round(residentMB)} MB at the peak, ${verdict}`);
+  return isMet;
+}
+
+if (import.meta.main) process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;
