@@ -2,7 +2,7 @@
 
 import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
 import { E2E_ERROR, LEDGER_METRICS } from "../plan/syntax/ledger.ts";
-import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../plan/syntax/thresholds.ts";
+import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS, SSE_METRICS } from "../plan/syntax/thresholds.ts";
 import { bytes, duration, failureShare, percent, trim } from "./format.ts";
 
 export function isTrend(metric: Metric): metric is Trend & { type?: "trend" } {
@@ -26,7 +26,8 @@ export function baseName(selector: string): string {
 
 export function isCustom(selector: string): boolean {
   const name = baseName(selector);
-  return !Object.hasOwn(METRICS, name) && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name);
+  const isBuiltIn = Object.hasOwn(METRICS, name) || Object.hasOwn(SSE_METRICS, name);
+  return !isBuiltIn && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name);
 }
 
 /** Returns true for the metrics of subscribers. Outputs list them with the custom metrics, but their units are known. */
@@ -109,6 +110,7 @@ export function measuredText({ metric, expression, value, noData }: ThresholdRes
 
 const PROTOCOL_LABELS: ReadonlyMap<string, string> = new Map([
   ["grpc", "gRPC"],
+  ["ws", "WebSocket"],
   ["socket", "TCP/UDP"],
 ]);
 

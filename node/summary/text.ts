@@ -33,7 +33,9 @@ export function summaryText(untrusted: Summary, colour: boolean, listsAll = fals
     stepLines(summary, style),
     execution(summary, style),
     network(summary, style),
-    target(summary, style),
+    byPrefix(summary, style, "WEBSOCKET", "ws_"),
+    byPrefix(summary, style, "SERVER-SENT EVENTS", "sse_"),
+    byPrefix(summary, style, "TARGET", "target_"),
     failureLines(untrusted, style),
     ledger(summary, style),
     errors(summary, style),
@@ -183,12 +185,9 @@ function network(summary: Summary, style: Style): string[] {
   return [`    ${style.strong("NETWORK")}`, ...lines("data_received", bytesReceived), ...lines("data_sent", bytesSent)];
 }
 
-function target(summary: Summary, style: Style): string[] {
-  const lines = metricLines(
-    metricsOf(summary, (name) => name === "target_cpu" || name === "target_memory"),
-    style,
-  );
-  return lines.length === 0 ? [] : [`    ${style.strong("TARGET")}`, ...lines];
+function byPrefix(summary: Summary, style: Style, title: string, prefix: string): string[] {
+  const metrics = metricsOf(summary, (name) => name.startsWith(prefix) && !isCustom(name));
+  return metrics.length === 0 ? [] : [`    ${style.strong(title)}`, ...metricLines(metrics, style)];
 }
 
 /** Prints scheduled = started + dropped + lost with the drop reasons, so that every due iteration is accounted for. */

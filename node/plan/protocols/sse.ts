@@ -7,6 +7,7 @@ import { textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, headers, nameOfStep, readTemplatesWithin, template } from "../schema/step.ts";
 import { atMostOne, integer, leaf, oneOf, optional, present, readText, struct } from "../syntax/schema-kit.ts";
 import { maskUrl } from "../syntax/secrets.ts";
+import { SSE_METRICS } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import { HTTP_SCHEMES } from "../syntax/url.ts";
 import type { HttpStep, MessageStep } from "../types.ts";
@@ -22,12 +23,6 @@ export type SseSettings = {
   readonly durationMs: number | null;
   readonly readsAll: boolean;
 };
-
-const METRICS = {
-  sse_events: "counter",
-  sse_time_to_first_event: "trend",
-  sse_time_between_events: "trend",
-} as const;
 
 const BODIES = ["json", "body"];
 const TESTS = ["event", "json", "body"];
@@ -92,7 +87,7 @@ export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
     ...["query", "cookies", "headers"].flatMap((key) => templatesOfEntries(step, key)),
     ...templatesOfAwaited(step, "until"),
   ],
-  records: () => METRICS,
+  records: () => SSE_METRICS,
   normalise(step, common, path, context) {
     const problems: typeof context.problems = [];
     const request: HttpStep = HTTP.normalise({ ...step, get: step["sse"] }, common, path, { ...context, problems });
@@ -104,7 +99,7 @@ export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
       method: (step["method"] as string | undefined) ?? (present(step, BODIES).length > 0 ? "POST" : "GET"),
       headers: forStream(request.headers),
       ...awaitedOf(common.name, step["until"]),
-      records: METRICS,
+      records: SSE_METRICS,
       message: { awaitsReply: true, settings: settingsOf(step) },
     };
   },

@@ -64,6 +64,13 @@ export const WS_METRICS = {
   ws_msgs_received: "counter",
 } as const;
 
+/** A plan with an `sse` step has these metrics. */
+export const SSE_METRICS = {
+  sse_events: "counter",
+  sse_time_to_first_event: "trend",
+  sse_time_between_events: "trend",
+} as const;
+
 /** Every script has these metrics of k6. */
 export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ["group_duration", "trend"],
