@@ -2,7 +2,7 @@
 // lasts until all of them have closed.
 
 import { CODES } from "../../protocols/ws/frames.ts";
-import { resume, type Steps } from "../contract.ts";
+import { andThen } from "../contract.ts";
 import type { Vu } from "../vu/vu.ts";
 import { blobClassOf, bytesOf } from "./blob.ts";
 import { errorTextOf, Link, type LinkEvent } from "./link.ts";
@@ -41,6 +41,8 @@ class Socket {
   readonly #Blob: BlobClass;
   readonly #link: Link;
   readonly #listeners = new Map<string, Listener[]>();
+  /** These are the listeners of the current event that have not been called yet. */
+  readonly #calls: (() => unknown)[] = [];
   #state: number = STATES.CONNECTING;
   #binaryType = "blob";
   /** This closes a socket whose `close` was called while it was connecting. */
@@ -120,56 +122,62 @@ class Socket {
     if (this.#state !== STATES.OPEN || this.#link.isEnded) throw new Error("InvalidStateError");
   }
 
-  /** Each event has a turn of the thread to itself, so the promises that one settles continue before the next. */
+  /** Each listener has a turn of the thread to itself, so the promises that it settles continue before the next. */
   #dispatchSoon(): void {
-    if (this.#isDispatching || !this.#link.hasEvents) return;
+    if (this.#isDispatching || (this.#calls.length === 0 && !this.#link.hasEvents)) return;
     this.#isDispatching = true;
-    this.#vu.loop.later(() => this.#vu.loop.call(() => resume(this.#dispatch(this.#link.next()!))));
+    this.#vu.loop.later(() => this.#vu.loop.call(() => this.#dispatch()));
   }
 
-  *#dispatch(event: LinkEvent): Steps<void> {
+  #dispatch(): unknown {
     this.#vu.session!.noteWait();
-    if (event.type === "message") yield* this.#receive(event.data);
-    else if (event.type === "open") yield* this.#open();
-    else if (event.type === "refused") yield* this.#end(event.error, { code: CODES.ABNORMAL, reason: "" });
+    if (this.#calls.length === 0) this.#handle(this.#link.next()!);
+    return andThen(this.#calls.shift()?.(), () => {
+      this.#isDispatching = false;
+      this.#dispatchSoon();
+    });
+  }
+
+  #handle(event: LinkEvent): void {
+    if (event.type === "message") this.#receive(event.data);
+    else if (event.type === "open") this.#open();
+    else if (event.type === "refused") this.#end(event.error, { code: CODES.ABNORMAL, reason: "" });
     else if (event.type === "closed") {
       const { code, reason } = event.closure;
-      yield* this.#end(errorTextOf(event.closure), { code, reason });
-    } else yield* this.#emit(event.type, {});
-    this.#isDispatching = false;
-    this.#dispatchSoon();
+      this.#end(errorTextOf(event.closure), { code, reason });
+    } else this.#emit(event.type, {});
   }
 
-  *#open(): Steps<void> {
+  #open(): void {
     const exchange = this.#link.exchange!;
     this.#link.exchange = null;
     this.protocol = exchange.header("sec-websocket-protocol") ?? "";
     this.extensions = exchange.values!("sec-websocket-extensions");
     if (this.#closeOnOpen !== null) return this.#closeOnOpen();
     this.#state = STATES.OPEN;
-    yield* this.#emit("open", {});
+    this.#emit("open", {});
   }
 
-  *#receive(payload: string | ArrayBuffer): Steps<void> {
+  #receive(payload: string | ArrayBuffer): void {
     if (this.#state !== STATES.OPEN) return;
     this.#link.count("ws_msgs_received");
     const data = typeof payload === "string" || this.#binaryType !== "blob" ? payload : new this.#Blob([payload]);
-    yield* this.#emit("message", { data, origin: this.url });
+    this.#emit("message", { data, origin: this.url });
   }
 
-  *#end(error: string | null, fields: object): Steps<void> {
+  #end(error: string | null, fields: object): void {
     this.#state = STATES.CLOSED;
     this.#link.end();
-    this.#vu.loop.release();
-    if (error !== null) yield* this.#emit("error", { error });
-    yield* this.#emit("close", fields);
+    if (error !== null) this.#emit("error", { error });
+    this.#emit("close", fields);
+    this.#calls.push(() => this.#vu.loop.release());
   }
 
-  *#emit(type: string, fields: object): Steps<void> {
+  #emit(type: string, fields: object): void {
     const event = { type, target: this, timestamp: performance.timeOrigin + performance.now(), ...fields };
     const handler = this[`on${type}` as "onopen"];
-    if (typeof handler === "function") yield handler(event);
-    for (const listener of this.#listeners.get(type) ?? []) yield listener(event);
+    if (typeof handler === "function") this.#calls.push(() => handler(event));
+    for (const listener of this.#listeners.get(type) ?? []) this.#calls.push(() => listener(event));
   }
 }
 
