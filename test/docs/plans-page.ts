@@ -157,7 +157,7 @@ function scenarioSections(executors: readonly JsonSchema[]): Record<string, stri
     scenario: keyTable(keyRows(first, common.toSpliced(common.indexOf("executor"), 1))),
     executors: sections.join("\n\n"),
     http: keyTable(keyRows(first.properties!["http"]!)),
-    mqtt: keyTable(keyRows(first.properties!["mqtt"]!)),
+    mqtt: keyTable(keyRows(shapesOf(first.properties!["mqtt"]!)[0]!)),
   };
 }
 
