@@ -134,7 +134,7 @@ function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   } catch (error) {
     fault = `is not CSV as Artillery reads it: ${(error as Error).message.slice(0, 200)}`;
   }
-  const isDoubtful = rows.length === 0 || (rows[0]!.length === 1 && width > 1) || /^sep=/.test(text);
+  const isDoubtful = rows.length === 0 || (rows[0]!.length === 1 && width > 1) || text.startsWith("sep=");
   const guessed = isDoubtful ? guessedRows(text, spec, width) : null;
   if (guessed !== null) at.note(`${path} was read as a spreadsheet writes it, which Artillery would not do`);
   else if (rows.length === 0) at.refuse(`${path} ${fault}`);
