@@ -41,7 +41,7 @@ export class Swarm {
   }
 
   async stop(run: string): Promise<Summary> {
-    const response = await fetch(`${this.apiUrl}/api/v1/runs/${run}`, { method: "DELETE" });
+    const response = await fetch(`${this.apiUrl}/api/v1/runs/${run}/stop`, { method: "POST" });
     assert.ok(response.ok, await response.text());
     return this.ended(run);
   }

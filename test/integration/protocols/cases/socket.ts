@@ -51,12 +51,13 @@ export default (swarm: Swarm) => {
       const flags = "--connections 6 --rate-per-connection 5 --payload-size 333 --duration 2s --insecure --json -";
       const { stdout, stderr } = await loadswarm("publish", sink.url, "--to", swarm.apiUrl, ...flags.split(" "));
       assert.notEqual(stdout, "", stderr);
-      const { requests, iterations, agents } = JSON.parse(stdout);
+      const { requests, iterations, agents, metrics } = JSON.parse(stdout);
       assert.deepEqual([iterations.scheduled, requests.failed, agents.reported], [60, 0, 3]);
       await until(() => sink.sizes.length >= requests.total, "the sink has all messages");
       assert.ok(requests.total > 0);
       assert.deepEqual(sink.sizes, Array(requests.total).fill(333));
-      assert.ok(sink.sockets.size <= 6);
+      // A VU that moves to another agent opens a new connection there.
+      assert.ok(sink.sockets.size <= 6 + (metrics.vus_moved?.count ?? 0), `${sink.sockets.size} connections`);
     });
 
     it(`${scheme}: errors are counted while the sink is gone, and messages arrive when it is back`, async () => {
