@@ -1,6 +1,7 @@
 // Defines the steps `publish` and `subscribe`, which all brokers share, and passes each step on to the broker that its
 // target belongs to.
 
+import { captures } from "../schema/capture.ts";
 import { CHECKS } from "../schema/expect.ts";
 import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
@@ -36,6 +37,24 @@ const OWN_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
   },
 };
 
+const { json, body, bodySize, maxDuration, that } = CHECKS;
+
+const OUTCOME_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
+  publish: {
+    expect: optional(
+      struct("Checks on the step. All but `maxDuration` need an `ack` that waits for a reply with a body.", {
+        json,
+        body,
+        bodySize,
+        maxDuration,
+        that,
+      }),
+    ),
+    capture: optional(captures(["json", "regex"])),
+  },
+  subscribe: { expect: optional(struct("Checks on the step. Only `maxDuration` is available.", { maxDuration })) },
+};
+
 const DESCRIPTIONS: Readonly<Record<Action, string>> = {
   publish: "A message published to a broker over the VU's connection. The target's scheme selects the protocol.",
   subscribe: "A subscription that lasts as long as the VU's connection. The step is skipped while it does.",
@@ -58,9 +77,7 @@ function stepOf(action: Action, brokers: Brokers): ProtocolDefinition {
     ...particular,
     to: optional(toKey(schemes)),
     name: optional(nameOfStep(`\`${action.toUpperCase()}\` and the topic`)),
-    expect: optional(
-      struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration }),
-    ),
+    ...OUTCOME_KEYS[action],
     ...COMMON_KEYS,
   };
   return {

@@ -6,7 +6,7 @@ import { shown } from "../syntax/read-result.ts";
 import { type Schema, isMap } from "../syntax/schema-kit.ts";
 import type { Schemes } from "../syntax/url.ts";
 import type { MessageSettings, MessageStep, Protocol, RequestStep } from "../types.ts";
-import { checksOf } from "./checks.ts";
+import { capturesOf, checksOf } from "./checks.ts";
 import { payloadOf } from "./payload.ts";
 import type { BrokerSyntax, ProtocolDefinition, UrlRequest, Written } from "./protocol.ts";
 
@@ -16,6 +16,8 @@ export interface Broker extends Omit<BrokerSyntax, "covers"> {
   readonly scenarioSchema: Schema;
   /** Maps each level of `ack` to whether it waits for the broker. The first is the default. */
   readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
+  /** These levels of `ack` wait for a reply that checks and captures can read. */
+  readonly replyAcks?: readonly string[];
   /** Returns what is wrong with a topic, or null. Each variable in it has been replaced by `VARIABLE`. */
   flawOf(topic: string, subscribes: boolean): string | null;
   /** Returns true if the subscribers of this step divide the messages among them. */
@@ -75,7 +77,7 @@ export function brokerDefinition(broker: Broker): ProtocolDefinition {
         body: bytes.payload === undefined && !("size" in written) ? ((written["message"] as string) ?? "") : null,
         ...bytes,
         checks: checksOf(common.name, written["expect"] ?? {}),
-        captures: [],
+        captures: capturesOf(written["capture"]),
         message: messageOf(broker, written, context.scenario, refuse),
         ...(subscribes ? { records: LEDGER_METRICS } : {}),
       };
@@ -102,6 +104,12 @@ function messageOf(
       "ack",
       `must be one of ${broker.acks.map(([name]) => name).join(", ")} for ${broker.protocol}, but is ${shown(step["ack"])}`,
     );
+  const reads = Object.keys(step["expect"] ?? {}).some((key) => key !== "maxDuration");
+  if ((reads || "capture" in step) && broker.replyAcks?.includes(ack) !== true) {
+    const levels = broker.replyAcks?.join(" or ");
+    const remedy = levels === undefined ? `${broker.protocol} has none` : `there is none unless ack is ${levels}`;
+    refuse(reads ? "expect" : "capture", `reads the reply to the message, but ${remedy}`);
+  }
   const own = Object.entries(step).filter(([key]) => Object.hasOwn(broker[`${action}Keys`], key));
   const written = { ...(scenario[broker.protocol] as Written | undefined), ...Object.fromEntries(own) };
   const common = { settings: { ...written, ack }, values: { ...Object.fromEntries(textsIn(written, "")), topic } };

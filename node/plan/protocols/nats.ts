@@ -50,6 +50,7 @@ export const NATS = brokerDefinition({
     ["reply", true],
     ["jetstream", true],
   ],
+  replyAcks: ["reply", "jetstream"],
   flawOf,
   matches,
   isShared: (step) => "queue" in step,

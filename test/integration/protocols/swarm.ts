@@ -7,6 +7,7 @@ import type { Summary } from "../../../node/core/summary-type.ts";
 
 export class Swarm {
   readonly #processes = new AgentProcesses();
+  #publishing = Promise.resolve();
   /** This is the API of one of the agents. */
   apiUrl = "";
 
@@ -21,16 +22,23 @@ export class Swarm {
     this.apiUrl = agents[1].apiUrl;
   }
 
-  /** Publishes a plan, and returns the id of its run. */
-  async publish(plan: object): Promise<string> {
-    const response = await fetch(`${this.apiUrl}/api/v1/runs`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(plan),
-    });
-    const text = await response.text();
-    assert.ok(response.ok, text);
-    return JSON.parse(text).run;
+  /** Publishes a plan, and returns the id of its run. Plans go out one by one, so that preparing them starves no agent. */
+  publish(plan: object): Promise<string> {
+    const published = this.#publishing.then(() => this.#post(JSON.stringify(plan)));
+    this.#publishing = published.catch(() => {}).then(() => sleep(100));
+    return published;
+  }
+
+  /** On a busy machine the agents may lose sight of each other for a moment, and then publish nothing. */
+  async #post(body: string): Promise<string> {
+    for (let attempt = 1; ; attempt++) {
+      const headers = { "content-type": "application/json" };
+      const response = await fetch(`${this.apiUrl}/api/v1/runs`, { method: "POST", headers, body });
+      const reply = await response.json();
+      if (response.ok) return reply.run;
+      assert.ok(reply.code === "UNREACHABLE" && attempt < 5, JSON.stringify(reply));
+      await sleep(1000);
+    }
   }
 
   async summary(run: string): Promise<Summary> {

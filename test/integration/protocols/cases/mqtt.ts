@@ -88,15 +88,6 @@ export default (swarm: Swarm) => {
       summary.steps.all.requests + summary.steps.shared.requests,
       broker.log.match(/Received SUBSCRIBE/g).length,
     );
-    console.log(
-      "DBG",
-      JSON.stringify([
-        summary.delivery,
-        summary.metrics.vus_moved,
-        summary.steps.all.requests,
-        summary.steps.all.duration.max,
-      ]),
-    );
     assert.match(broker.log, /Received PINGREQ/);
   });
 
