@@ -45,7 +45,7 @@ function generatorOf({ series }: Summary): Figure[] {
 /** The first failure is the most frequent. It may be a check or an exception while every request succeeds. */
 function failuresOf({ requests: { total, failed }, failures: [top] = [] }: Summary): Figure[] {
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
-  const share = failed === 0 ? "no request failed" : `${failureShare(failed, total)} of requests failed`;
+  const share = failed === 0 ? "failures" : `${failureShare(failed, total)} of requests failed`;
   const reason = top === undefined ? "" : `, most often ${causeOf(top)} (${top.name})`;
   return [{ text: share + reason, tone: "bad" }];
 }

@@ -188,11 +188,15 @@ export class FixedIterationsLoad implements ScenarioLoad {
       return gate.wake();
     }
     // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
-    if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs)) return this.#start(user, startMs);
+    if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs)) {
+      this.#start(user, startMs);
+      // If this iteration ends at once, no turn is under way that would start the next.
+      if (this.#ready.has(user)) gate.wake();
+      return;
+    }
     // A VU with no work left is queued too, so that the next turn can detect that the scenario has finished.
     this.#ready.add(user);
-    // An iteration that ended at once may have been started outside a turn, by the end of the one before it.
-    gate.wake();
+    if (!this.#starting) gate.wake();
   }
 
   /** Returns why the remaining iterations are dropped. An end before maxDuration means that the run was stopped. */

@@ -329,10 +329,12 @@ export class VusLoad implements ScenarioLoad {
     if (isEarly(user, nowMs)) return gate.wake();
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
-      return this.#start(user, nowMs, startMs);
+      this.#start(user, nowMs, startMs);
+      // If this iteration ends at once, no turn is under way that would start the next.
+      if (user.isReady) gate.wake();
+      return;
     }
     this.#makeReady(user);
-    // An iteration that ended at once may have been started outside a turn, by the end of the one before it.
-    gate.wake();
+    if (!this.#starting) gate.wake();
   }
 }
