@@ -24,7 +24,8 @@ export function requestLines(protocol: Protocol, request: PreparedRequest, style
 function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: number): [string, readonly string[]] {
   const { method, origin, path, headers } = request;
   switch (protocol) {
-    case "http": {
+    case "http":
+    case "sse": {
       const has = (name: string): boolean => headers.some((each, i) => i % 2 === 0 && each.toLowerCase() === name);
       const host = has("host") ? [] : ["host", new URL(origin).host];
       const addsLength = !has("content-length") && (bodyBytes > 0 || METHODS_WITH_BODY.has(method));
@@ -33,6 +34,8 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
     }
     case "grpc":
       return [`gRPC ${origin}${path}`, withUserAgent(headers)];
+    case "ws":
+      return [`${method.toLowerCase()} ${origin}${path}`, headers];
     case "socket":
       return [`send ${bodyBytes} bytes to ${origin}`, []];
     default: {
@@ -51,6 +54,10 @@ export function responseLines(protocol: Protocol, exchange: Exchange, style: Sty
   const headers = exchange.headers?.() ?? [];
   switch (protocol) {
     case "http":
+    case "sse":
+    case "ws":
+      // Of the steps on a WebSocket, only the one that has opened it has a response with headers.
+      if (protocol === "ws" && headers.length === 0) return body;
       if (exchange.status === 0) return [];
       return messageLines(`${exchange.status} ${reasonOfStatus(exchange.status, NO_BODY)}`, headers, body, style);
     case "grpc": {

@@ -242,6 +242,7 @@ function noteLines(request: PreparedRequest | null, { error }: Exchange): string
   if (error === "too_large")
     return ["  debug keeps every body, whereas a run keeps only those that it checks or captures"];
   if (message === undefined || error !== null) return [];
+  if (["CONNECT", "CLOSE", "GET"].includes(request!.method)) return [];
   if (!message.awaitsReply) return ["  sent; the step awaits no reply"];
   return message.mqtt === undefined ? [] : ["  acknowledged by the broker"];
 }

@@ -51,7 +51,7 @@ export function requestOf(
   const failOn =
     failures === "none" ? {} : { failOn: failures === "any" ? FAILURES : ([failures].flat() as Failure[]) };
   const common = { kind: "request", name, timeoutMs, ...tagsOf(step, path, context), ...failOn } as const;
-  return definition.normalise(step, common, path, context);
+  return definition.normalise(step, common, path, context, written);
 }
 
 /** Yields the values that the checks compare with. */

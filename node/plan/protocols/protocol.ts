@@ -49,7 +49,8 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   defaultName(step: Written, context: StepContext): readonly [unmasked: string, masked?: string];
   /** Returns the step's templates except its tags and checks, so that their variables can be checked. */
   templates(step: Written): PlacedTemplate[];
-  normalise(step: Written, common: CommonFields, path: Path, context: StepContext): Step;
+  /** `step` has the keys of the plan's `defaults`, and `own` is the same step without them. */
+  normalise(step: Written, common: CommonFields, path: Path, context: StepContext, own?: Written): Step;
   /** Returns the metrics that the driver records for a step, which may be invalid. Thresholds may then name them. */
   records?(step: Written): NonNullable<RequestStep["records"]>;
   /** Returns the keys of a scenario, with its `flow`, for a command that was given a URL of this protocol. */

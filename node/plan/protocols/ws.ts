@@ -30,6 +30,8 @@ export type WsSettings = {
   readonly keep: "iteration" | "vu";
   readonly subprotocols: readonly string[];
   readonly compresses: boolean;
+  /** Without keys of its own for the handshake, a step that reconnects repeats the previous one. */
+  readonly hasHandshake: boolean;
   readonly sends: boolean;
   /** The step waits for this many matching messages. */
   readonly messages: number;
@@ -37,6 +39,7 @@ export type WsSettings = {
 };
 
 const MESSAGES = ["send", "json", "size"];
+const HANDSHAKE = ["headers", "query", "auth", "cookies", "subprotocols", "compression"];
 const NORMAL_CLOSURE = 1000;
 
 function readHandshakeHeader(input: unknown): Read<unknown> {
@@ -137,9 +140,9 @@ export const WS: ProtocolDefinition<MessageStep<"ws">> = {
     ...templatesOfAwaited(step, "wait"),
   ],
   records: () => WS_METRICS,
-  normalise(step, common, path, context) {
+  normalise(step, common, path, context, own = step) {
     const { json, send, size, wait, expect = {} } = step;
-    const settings = settingsOf(step, path);
+    const settings = settingsOf(own, path);
     return {
       ...common,
       protocol: "ws",
@@ -172,6 +175,7 @@ function settingsOf(step: Written, path: Path): WsSettings {
     keep: (keep as WsSettings["keep"] | undefined) ?? (path[2] === "vuSetup" ? "vu" : "iteration"),
     subprotocols: subprotocols as string[],
     compresses: compression === true,
+    hasHandshake: present(step, HANDSHAKE).length > 0,
     sends: present(step, MESSAGES).length > 0,
     messages: isMap(wait) ? Number(wait["count"] ?? 1) : Number(wait),
     closeCode: close === true ? NORMAL_CLOSURE : ((close as number | undefined) ?? null),

@@ -35,11 +35,11 @@ export function settingsOf(request: PreparedRequest): StepSettings {
 }
 
 export class Channel implements Carrier, ConnectionListener, OpeningOwner {
-  readonly lastsForVu: boolean;
+  lastsForVu: boolean;
   readonly #destinationOf: (request: PreparedRequest) => Destination;
-  /** The handshake is always that of the first step, and the connection's metrics have that step's tags. */
+  /** The handshake is that of this step, and the connection's metrics have its tags. */
   #opener: PreparedRequest;
-  readonly #series: DriverSeries;
+  #series: DriverSeries;
   readonly #backoff = new Backoff();
   #timer: NodeJS.Timeout | null = null;
   #connection: Connection | null = null;
@@ -64,7 +64,8 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
   carry(call: WsCall): void {
     if (this.#call !== null) return call.fail(BUSY);
     const { request } = call;
-    const { sends, messages, closeCode } = settingsOf(request);
+    const { sends, messages, closeCode, keep } = settingsOf(request);
+    if (keep === "vu") this.lastsForVu = true;
     // A token in the first step's headers may have changed since the previous iteration.
     if (request.step === this.#opener.step) this.#opener = request;
     this.#call = call;
@@ -156,6 +157,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     this.#timer = null;
     this.#openingMs = nowMs;
     this.#dropUnread();
+    if (settingsOf(call.request).hasHandshake) [this.#opener, this.#series] = [call.request, call.sink.series!];
     Opening.start(call, this.#opener, this.#destinationOf(this.#opener), this);
   }
 

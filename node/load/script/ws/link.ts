@@ -50,7 +50,7 @@ export class Link implements Caller, Adopter, Waiter {
   #pingCount = 0;
   #isPaused = false;
 
-  /** `onEvent` hears that `next` has something, or that the held writes are out. It is never called during `open`. */
+  /** `onEvent` hears that `next` has something, that the held writes are out, or that the link has ended. */
   constructor(vu: Vu, url: string, tags: TagSet, onEvent: () => void) {
     this.#vu = vu;
     this.#onEvent = onEvent;
@@ -143,6 +143,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#release?.();
     this.#recordTraffic();
     this.#observe("ws_session_duration", monotonicMs() - this.#startMs);
+    this.#onEvent();
   }
 
   adopt(connection: Connection, release: () => void): void {

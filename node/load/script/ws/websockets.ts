@@ -54,7 +54,7 @@ class Socket {
     const params = paramsOf(vu, written);
     this.#vu = vu;
     this.#Blob = Blob;
-    this.#link = new Link(vu, this.url, params.tags, () => this.#dispatchSoon());
+    this.#link = new Link(vu, this.url, params.tags, () => this.#link.isEnded || this.#dispatchSoon());
     vu.loop.hold();
     this.#link.open(params, [protocols ?? []].flat().map(String));
     // As in k6, a method still works when it is passed on without its socket.

@@ -38,7 +38,8 @@ class SocketLoop {
     this.#vu = vu;
     this.#url = url;
     this.#link = new Link(vu, url, tags, () => {
-      this.#wake?.();
+      if (this.#link.isEnded) for (const delay of this.#delays) delay.cancel();
+      else this.#wake?.();
       this.#wake = null;
     });
   }
@@ -71,7 +72,6 @@ class SocketLoop {
       if (!link.isEnded) yield* this.#close(CODES.GOING_AWAY);
       throw error;
     } finally {
-      for (const delay of this.#delays) delay.cancel();
       link.end();
     }
     return response;

@@ -100,6 +100,20 @@ describe("WebSocket steps", { concurrency: true }, () => {
     assert.ok(first.messages[0].length === 5000 && first.stream.bytesRead < 1000);
   });
 
+  it("reconnect with the handshake of the step that opened the connection, or with their own", async () => {
+    using server = await startWebSocketServer();
+    const flow = [
+      { ws: "/", headers: { "x-user": "ada" }, send: "a", close: true },
+      { ws: "/", send: "a", close: true },
+      { ws: "/", headers: { "x-user": "eve" } },
+    ];
+    await runFlow(server.url, flow, { top: { defaults: { headers: { "x-app": "shop" } } } });
+    assert.deepEqual(
+      server.sessions.map(({ headers }) => headers["x-user"]),
+      ["ada", "ada", "eve"],
+    );
+  });
+
   it("use the run's tls, hosts and proxy", async (t) => {
     using secure = await startWebSocketServer({ tls: { key: KEY, cert: CERTIFICATE } });
     using plain = await startWebSocketServer();
