@@ -32,7 +32,7 @@ export function isCustom(selector: string): boolean {
 
 /** Returns true for the metrics of subscribers. Outputs list them with the custom metrics, but their units are known. */
 export function isOfDelivery(selector: string): boolean {
-  return Object.hasOwn(LEDGER_METRICS, baseName(selector)) || selector === E2E_ERROR;
+  return Object.hasOwn(LEDGER_METRICS, baseName(selector));
 }
 
 const GAUGE_UNITS: ReadonlyMap<string, (value: number) => string> = new Map([

@@ -25,8 +25,11 @@ function usesName(template: string, name: string): boolean {
 }
 
 /** Returns true if a scenario logs in with a table that would otherwise give every iteration another row. */
-export function logsInWith(scenario: Scenario, { fields, order }: DataTable): boolean {
-  if (order === "unique" || order === "per-vu") return false;
+export function logsInWith(scenario: Scenario, table: DataTable): boolean {
+  return table.order !== "unique" && table.order !== "per-vu" && isInLogin(scenario, table);
+}
+
+export function isInLogin(scenario: Scenario, { fields }: DataTable): boolean {
   const logins = messagesOf(scenario).flatMap(({ values = {} }) => LOGIN_KEYS.flatMap((key) => values[key] ?? []));
   return [...new Set(logins)].some((login) => fields.some((field) => usesName(login, field)));
 }

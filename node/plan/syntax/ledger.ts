@@ -12,6 +12,7 @@ export const LEDGER_METRICS = {
   messages_missing: "counter",
   messages_duplicated: "counter",
   message_e2e_latency: "trend",
+  message_e2e_error: "gauge",
 } as const;
 
 /** The summary derives this gauge. It bounds the error that the agents' clocks add to `message_e2e_latency`. */

@@ -11,6 +11,7 @@ import { valueAt } from "../syntax/step-tree.ts";
 import { METRICS, type MetricName } from "../syntax/thresholds.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, Scenario, Threshold } from "../types.ts";
+import { sharedLogins } from "./logins.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -21,6 +22,7 @@ export function* withoutEffect(document: Values, plan: Plan): Generator<Problem>
   const requests = allRequestsOf(plan);
   yield* unusedTargets(document["target"], plan, requests);
   yield* unusedTables(document, plan);
+  yield* sharedLogins(plan);
   for (const [scenario, own] of Map.groupBy(
     requests.filter(({ scenarioIndex }) => scenarioIndex >= 0),
     (request) => request.scenario,

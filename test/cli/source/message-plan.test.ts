@@ -69,3 +69,21 @@ test("forever is refused before another stage and as a ramp, and is new to the f
   const { plan, document } = parsed({ executor: "constant-vus", vus: 1, duration: "forever" });
   assert.deepEqual(newFeatures(plan, document), ["the duration forever"]);
 });
+
+test("a login that a table cannot keep distinct gets a warning", () => {
+  const warningsOf = (vus, more = {}) => {
+    const s = {
+      executor: "constant-vus",
+      vus,
+      duration: "1s",
+      mqtt: { clientId: "{{ id }}" },
+      flow: [{ publish: "t" }],
+    };
+    const data = { d: { fields: ["id"], rows: [["a"], ["b"]], ...more } };
+    const { warnings } = parsePlan(JSON.stringify({ name: "p", target: "mqtt://h", data, scenarios: { s } }));
+    return warnings.map(({ message }) => message).join();
+  };
+  assert.equal(warningsOf(2), "");
+  assert.match(warningsOf(3), /has 2 rows for the logins of 3 VUs/);
+  assert.match(warningsOf(2, { order: "unique" }), /logs in only once/);
+});

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { summarise } from "../../../node/core/summary/summary.ts";
+import { FOREVER_MS } from "../../../node/plan/syntax/forever.ts";
 import { member, membersOf, NOW, plan, point, runOf, scenarioTotals, snapshot, totals } from "../support.ts";
 
 const BASE = plan(1, 5);
@@ -52,4 +53,19 @@ it("an agent that reports no VU time causes no loss, and does not hide what anot
 it("a plan without VU executors has no VU time, and a run that was never scaled has an empty list of changes", () => {
   const summary = summarise(runOf(BASE, NOW), membersOf(), [], NOW + 60_000);
   assert.deepEqual(["vuTime" in summary, summary.changes], [false, []]);
+});
+
+it("a run without an end keeps 900 points after a year, loses nothing, and is finished by its stop", () => {
+  const yearMs = 365 * 86_400_000;
+  const endless = { kind: "constant-vus", vus: 10, durationMs: FOREVER_MS };
+  const run = runOf({ ...BASE, scenarios: [{ ...BASE.scenarios[0], executor: endless }] }, NOW);
+  const control = { ...run.control, stopAtMs: NOW + yearMs, stopReason: "stopped" };
+  const points = Array.from({ length: 901 }, (_, i) => ({
+    ...point(i, 1),
+    vuMs: 10 * (i < 900 ? 10_000 : yearMs - 9e6),
+  }));
+  const reports = [snapshot("a", 1, { done: true, points })];
+  const stopped = { ...run, spec: { ...run.spec, notAfterMs: NOW + FOREVER_MS }, control };
+  const { series, vuTime, state } = summarise(stopped, membersOf(member("a")), reports, NOW + yearMs + 3_600_000);
+  assert.deepEqual([series.length, vuTime, state], [900, { plannedSeconds: yearMs / 100, lostSeconds: 0 }, "finished"]);
 });

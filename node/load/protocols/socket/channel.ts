@@ -10,6 +10,7 @@ import type { Endpoint } from "../../base/socket.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";
+import type { Subscriber } from "./ledger.ts";
 
 /** A connection that has lasted this long ends the backoff, even if the target has never replied. */
 const STABLE_MS = 1000;
@@ -78,6 +79,8 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   #call: MessageCall | null = null;
   /** The bytes received while no message was in flight. They are attributed to the next message. */
   #unsolicitedBytes = 0;
+  /** A connection that subscribes may never send another message, so its latest subscriber counts those bytes. */
+  #subscriber: Subscriber | null = null;
 
   constructor(device: Device, open: (events: TransportEvents) => Transport, onClosed: () => void) {
     this.#device = device;
@@ -129,7 +132,8 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   }
 
   onBytes(sizeBytes: number): void {
-    if (this.#call === null) this.#unsolicitedBytes += sizeBytes;
+    if (this.#call === null && this.#subscriber !== null) this.#subscriber.countBytes(sizeBytes);
+    else if (this.#call === null) this.#unsolicitedBytes += sizeBytes;
     else {
       this.#call.bytesReceived += sizeBytes;
       // Bytes that arrive before the message is written do not count as the start of its reply.
@@ -192,6 +196,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     this.#unsolicitedBytes = 0;
     this.#hasSent = true;
     if (call.subscription !== null) {
+      this.#subscriber = call.subscription.subscriber;
       call.writtenMs = monotonicMs();
       return this.#transport.subscribe!(call, call.subscription.receive);
     }

@@ -115,6 +115,11 @@ export class Subscriber {
     if (this.#lostAtMs !== null) this.#series?.observe(LEDGER_SERIES.left, this.#lostAtMs);
   }
 
+  /** Counts bytes that arrived while no step was in flight. */
+  countBytes(sizeBytes: number): void {
+    this.#series?.traffic(0, sizeBytes);
+  }
+
   receive(payload: Uint8Array): void {
     const series = this.#series;
     if (series === undefined) return;
