@@ -230,6 +230,11 @@ export const FRAME_LISTS = {
 
 /** An agent without a run that sees no majority for this long founds a new lineage. */
 export const DISSOLVE_MS = 10_000;
+/**
+ * An agent whose runs are still being prepared waits this long instead. Those runs then start only if a majority is
+ * left elsewhere, so a shorter time would let a brief outage cost a run, and a longer one blocks new plans.
+ */
+export const DISSOLVE_PREPARING_MS = 30_000;
 /** This is the minimum interval between two requests for the same peer's full state. */
 export const PULL_EVERY_MS = 1000;
 /** This is the minimum interval between two requests for the state of another busy swarm. */

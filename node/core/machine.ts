@@ -16,7 +16,7 @@ import { Gossip } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
-import { FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
+import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { Outbox } from "./outbox.ts";
@@ -105,7 +105,7 @@ export class SwarmMachine {
     });
     this.#olderPeers = new OlderPeers(self.id, this.#membership, this.runs);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
-      activity: () => this.runs.activity(this.#nowMs),
+      activity: () => this.#activity(),
       runsDigest: () => this.runs.digest(),
       lineageRunsDigest: () => this.runs.lineageDigest(),
       sendState: (peer) => this.#sendState(peer),
@@ -294,7 +294,7 @@ export class SwarmMachine {
     if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return false;
     const lineage = { id: peerStatus.lineage, bornMs: peerStatus.bornMs };
     const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
-    const yields = this.#membership.yieldsTo(peerStatus, this.runs.activity(this.#nowMs));
+    const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return false;
     // The runs of the new lineage are in the same frame or arrived before it.
     this.runs.lineage = lineage.id;
@@ -324,9 +324,19 @@ export class SwarmMachine {
 
   // --- Timers ---
 
+  /**
+   * Returns this agent's activity. A run that is being prepared has no planned end that would release its agents, so it
+   * counts only until they have seen no majority for `forMs`. They stop advertising it some time before they found a new
+   * lineage, or the first to do so would be called back by the others.
+   */
+  #activity(forMs = DISSOLVE_PREPARING_MS - DISSOLVE_MS): ReturnType<Runs["activity"]> {
+    const hasWaited = this.#nowMs >= this.#membership.majorityMs + forMs;
+    return hasWaited && !this.runs.hasStarted(this.#nowMs) ? 0 : this.runs.activity(this.#nowMs);
+  }
+
   /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
   #turn(dueMs: number, localMs: number): void {
-    const idle = this.runs.activity(this.#nowMs) !== 2;
+    const idle = this.#activity(DISSOLVE_PREPARING_MS) !== 2;
     if (this.runs.hasWork(this.#nowMs)) this.#membership.agreement.markActive(this.#nowMs);
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))

@@ -44,3 +44,10 @@ export function viewOf(machine: Machine, swarmMs: number): AdoptedView | null {
   if (!(machine instanceof SwarmMachine)) return null;
   return { lineage: "", number: -1, members: machine.members.present(swarmMs).map((member) => member.id) };
 }
+
+/** Returns whether a run never started, and belongs to a lineage that the machine has left. */
+export function hasLeftBehind(machine: Machine, run: string): boolean {
+  if (!(machine instanceof SwarmMachine)) return false;
+  const record = machine.runs.get(run);
+  return record?.control.startAtMs === null && !machine.runs.isOurs(record);
+}

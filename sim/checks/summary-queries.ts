@@ -2,6 +2,7 @@
 
 import type { Summary } from "../../node/core/summary-type.ts";
 import type { Agent } from "../agent/agent.ts";
+import { hasLeftBehind } from "../agent/inspect.ts";
 import type { World } from "../world/world.ts";
 
 /** In a larger swarm only a sample of the agents is queried, because each query involves all other agents. */
@@ -27,7 +28,10 @@ export function querySummaries(world: World, agents: readonly Agent[], run: stri
   asked.forEach((agent, index) => {
     world.querySummary(agent.id, run, (reply) => {
       open.delete(agent);
-      if (reply.kind === "summary") replies[index] = { summary: reply.summary, tookMs: world.elapsedMs - askedAtMs };
+      const tookMs = world.elapsedMs - askedAtMs;
+      if (reply.kind === "summary") replies[index] = { summary: reply.summary, tookMs };
+      // A run that never started, in a lineage that the agent has left, has no summary. Saying so is a reply.
+      else if (agent.machine && hasLeftBehind(agent.machine, run)) replies[index] = { summary: null, tookMs };
     });
   });
   while (open.size > 0 && world.elapsedMs < askedAtMs + TIMEOUT_MS) world.runFor(POLL_MS);

@@ -124,6 +124,7 @@ export class PhaseShell {
 
   #inject(fault: PhaseFault, agent: Agent, run: string): void {
     const world = this.#world;
+    if (fault === "crash-majority") return this.#crashMajority(agent);
     this.marks.push({ atMs: world.elapsedMs, kind: fault === "isolate" ? "partition" : fault });
     if (fault === "stop") return world.stop(this.#random.pick(world.running()).id, run);
     if (fault !== "isolate") return world[fault](agent.id);
@@ -134,6 +135,12 @@ export class PhaseShell {
       world.heal(partition);
       this.marks.push({ atMs: world.elapsedMs, kind: "heal" });
     });
+  }
+
+  #crashMajority(agent: Agent): void {
+    const others = this.#random.shuffled(this.#world.living().filter((id) => id !== agent.id));
+    this.marks.push({ atMs: this.#world.elapsedMs, kind: "crash" });
+    for (const id of [agent.id, ...others.slice(0, Math.ceil(others.length / 2))]) this.#world.crash(id);
   }
 
   #after(waitMs: number, then: () => void): void {

@@ -1,5 +1,6 @@
 // Defines scenarios in which a run has files, a setup and a teardown.
 
+import { DISSOLVE_PREPARING_MS } from "../../node/core/limits.ts";
 import {
   AFTER_HEAL,
   CLOSED_MS,
@@ -52,6 +53,12 @@ export const PHASES: readonly Scenario[] = [
     "the agent that runs a long setup is cut off with a minority, which finishes the setup too",
     { inSetup: "isolate", setupS: 12 },
     { seconds: 30, guarantees: [ran(2, 1), AFTER_HEAL, CONSERVES, SAME_SUMMARY] },
+  ),
+  phased(
+    "setup-crash-majority",
+    "kill -9 of a majority during the setup, after which the rest form a new swarm",
+    { inSetup: "crash-majority" },
+    { minAgents: 5, seconds: 5, guarantees: [{ name: "one view", withinMs: DISSOLVE_PREPARING_MS + 15_000 }] },
   ),
   phased(
     "setup-fails",

@@ -152,7 +152,7 @@ export interface Mark {
 }
 
 /** What happens to the agent that makes the first attempt at a phase, half-way through it. */
-export type PhaseFault = "crash" | "unplug" | "isolate" | "stop";
+export type PhaseFault = "crash" | "unplug" | "isolate" | "stop" | "crash-majority";
 
 /** Gives the plan files, a setup and a teardown. */
 export interface Phases {

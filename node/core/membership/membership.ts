@@ -308,6 +308,11 @@ export class Membership {
     return this.#agreement.view.positionOf(id) >= 0;
   }
 
+  /** Returns when this agent last saw a majority of its lineage, or entered that lineage. */
+  get majorityMs(): number {
+    return this.#majorityMs;
+  }
+
   /**
    * Advances time and returns whether the shares changed. An agent without a run that sees no majority for
    * `DISSOLVE_MS` founds a new lineage.

@@ -100,6 +100,13 @@ export class Runs {
     return 0;
   }
 
+  /** Returns whether any run has a start time and has not finished. */
+  hasStarted(nowMs: number): boolean {
+    return this.all().some(
+      (run) => this.#isOursOrCeded(run) && run.control.startAtMs !== null && isUnfinished(run, nowMs),
+    );
+  }
+
   /** Returns whether any run may have load now or later, iterations that are still finishing, or a teardown. */
   hasWork(nowMs: number): boolean {
     for (const run of this.#runs.values())
