@@ -332,7 +332,12 @@ export class Agent {
   async summary(run: string): Promise<Summary> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) return (await this.#stored(run)).summary;
-    const summary = await this.#gather(run);
+    const summary = await this.#gather(run).catch(async (error: unknown) => {
+      // An agent can know a run of a lineage that has ended, without any of its results.
+      const stored = await this.#history?.readOf(record);
+      if (!stored) throw error;
+      return stored.summary;
+    });
     if (summary.state === "scheduled" || summary.state === "running") return summary;
     return this.#history?.settle(record, summary) ?? summary;
   }

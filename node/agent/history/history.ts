@@ -90,10 +90,9 @@ export class History {
    */
   async settle(record: RunRecord, summary: Summary): Promise<Summary> {
     const { coverage, reported } = summary.agents;
-    const id = exactIdOf({ run: summary.run, publishedAtMs: publishedAtOf(record) });
     const isWhole = coverage === 1 && reported > 0;
     const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
-    const stored = isWhole && !hasShrunk ? null : await this.#keepers.read(id);
+    const stored = isWhole && !hasShrunk ? null : await this.readOf(record);
     const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
     // A client that has the final summary may stop every agent next.
     await within(MAX_WAIT_MS, this.#save(record, best));
@@ -102,6 +101,10 @@ export class History {
 
   read(id: string): Promise<StoredRun | null> {
     return this.#keepers.read(id);
+  }
+
+  readOf(record: RunRecord): Promise<StoredRun | null> {
+    return this.read(idOf(record));
   }
 
   /** Returns the masked plan of a run that the swarm remembers. */
@@ -113,14 +116,14 @@ export class History {
   async list(known: readonly RunView[], limit: number): Promise<RunView[]> {
     const ended = known.filter(({ state }) => state !== "scheduled" && state !== "running").map(({ run }) => run);
     const stored = new Map((await this.#entries(limit)).map((entry) => [exactIdOf(entry), entry]));
-    const idOf = (run: string): string => {
+    const keyOf = (run: string): string => {
       const record = this.#options.record(run);
-      return record === undefined ? run : exactIdOf({ run, publishedAtMs: publishedAtOf(record) });
+      return record === undefined ? run : idOf(record);
     };
-    await this.#fill(ended.filter((run) => !stored.has(idOf(run)) && !this.#seen.has(run)));
+    await this.#fill(ended.filter((run) => !stored.has(keyOf(run)) && !this.#seen.has(run)));
     const views = known.map((view): RunView => {
-      const [kept, seen] = [stored.get(idOf(view.run)), this.#seen.get(view.run)?.entry];
-      stored.delete(idOf(view.run));
+      const [kept, seen] = [stored.get(keyOf(view.run)), this.#seen.get(view.run)?.entry];
+      stored.delete(keyOf(view.run));
       const [best] = bestOf([kept, seen].filter((entry) => entry !== undefined));
       return { ...view, ...best?.view, ...(kept !== undefined && { stored: true }) };
     });
@@ -157,7 +160,7 @@ export class History {
     if (place < 0) return;
     if (place >= COPIES) {
       await sleep((place - COPIES + 1) * STANDBY_MS, null, { signal, ref: false });
-      if ((await this.#keepers.find(exactIdOf({ run, publishedAtMs: publishedAtOf(record) }))) !== null) return;
+      if ((await this.#keepers.find(idOf(record))) !== null) return;
     }
     for (let pauseMs = CHECK_MS / 2; ; pauseMs = Math.min(1.5 * pauseMs, STANDBY_MS)) {
       const summary = await gather(run);
@@ -245,6 +248,10 @@ export class History {
       },
     );
   }
+}
+
+function idOf(record: RunRecord): string {
+  return exactIdOf({ run: record.spec.id, publishedAtMs: publishedAtOf(record) });
 }
 
 function publishedAtOf({ spec }: RunRecord): number {
