@@ -70,7 +70,11 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
     "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
       "it may have reached its limit of connections.",
   ],
-  [/^refused$/, /^CONNACK [45]\b/, "The broker rejects the credentials. Check the user name and the password."],
+  [
+    /^refused$/,
+    /^CONNACK (?:[45]|13[45])\b/,
+    "The broker rejects the credentials. Check the user name and the password.",
+  ],
   [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
   [/^refused$/, /HTTP\/2/, "The target takes no more streams. Lower `http.streams`, or raise the target's limit."],
   [/^blocked$/, /--allow-target/, "Allow the address on every agent with --allow-target."],
@@ -78,6 +82,28 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
     /^timeout$/,
     /timed out connecting|^ETIMEDOUT/,
     "The target does not accept connections in time. A firewall may drop them, or its listen queue is full.",
+  ],
+  [/^refused$/, /^DISCONNECT 142\b/, "Another client has connected with the same client id."],
+  [
+    /^refused$/,
+    /^(?:PUB(?:ACK|REC|COMP)|SUBACK|DISCONNECT) /,
+    "The broker refuses this. Check its access rules and limits, and its log.",
+  ],
+  [
+    /^refused$/,
+    /Authorization Violation|\b(?:ACCESS_REFUSED: Login|SASL_AUTHENTICATION_FAILED|WRONGPASS|NOAUTH)\b/,
+    "The broker rejects the credentials. Check the user name and the password.",
+  ],
+  [
+    /^refused$/,
+    /--allow-target/,
+    "The broker advertises this address. Allow it with --allow-target, or map it with `hosts`.",
+  ],
+  [/^refused$/, /\bNO_ROUTE\b/, "No queue has this name or is bound to this key. Create it, or set `declare: true`."],
+  [
+    /^refused$/,
+    /^(?!E[A-Z]+\b(?<!\bERR|\bEXECABORT)|proxy:)(?:-ERR|[A-Z_]{3,}|503|JetStream \d+|basic\.nack|not sent, because)\b/,
+    "The broker was reached, and refused this. Its log may say more.",
   ],
 ];
 
