@@ -133,6 +133,11 @@ export interface Summary {
   /** The origins that the plan sends load to. The field is absent for a script, which names them only as it runs. */
   targets?: string[];
   agents: { planned: number; reported: number; lost: number; coverage: number };
+  /**
+   * While the run is running, this lists its 200 busiest agents, the busiest first. `load` is the utilisation of an
+   * agent's busiest load thread in the last second, from 0 to 1.
+   */
+  members?: { id: string; load: number; generator: GeneratorVerdict }[];
   iterations: IterationCounts;
   /**
    * This is the ledger of `constant-vus` and `ramping-vus` scenarios, in VU-seconds. Lost time was planned, but its

@@ -5,7 +5,9 @@ import {
   DROP_REASONS,
   ERROR_KINDS,
   type Interval,
+  MAX_LOADS,
   MAX_REFUSALS,
+  type MemberLoad,
   nonEmpty,
   nonZero,
   PHASES,
@@ -89,6 +91,7 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
     ...nonEmpty({ series: mergeSeries(a.series ?? [], b.series ?? []) }),
     ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
     ...nonEmpty({ unready: mergeUnready(a.unready ?? [], b.unready ?? []) }),
+    ...nonEmpty({ loads: mergeLoads(a.loads ?? [], b.loads ?? []) }),
   };
 }
 
@@ -106,6 +109,12 @@ function mergeUnready(a: readonly Unready[], b: readonly Unready[]): Unready[] {
     [...a, ...b],
     (left, right) => compare(left.member, right.member) || compare(left.reason, right.reason),
   );
+}
+
+function mergeLoads(a: readonly MemberLoad[], b: readonly MemberLoad[]): MemberLoad[] {
+  return [...a, ...b]
+    .sort((left, right) => right.percent - left.percent || compare(left.member, right.member))
+    .slice(0, MAX_LOADS);
 }
 
 function compare(left: string, right: string): number {

@@ -143,7 +143,20 @@ export interface Totals {
   readonly refusals?: readonly Refusal[];
   /** This lists some of the agents that were not ready for the run. It is absent if all were. */
   readonly unready?: readonly Unready[];
+  /** This lists the busiest of the agents that have not finished. It is absent if it is empty. */
+  readonly loads?: readonly MemberLoad[];
 }
+
+export interface MemberLoad {
+  readonly member: string;
+  /** The utilisation of the agent's busiest load thread in the last second, as a whole number. */
+  readonly percent: number;
+  /** The index of the agent's worst verdict in GENERATOR_VERDICTS. */
+  readonly verdict: number;
+}
+
+/** Totals list the load of at most this many agents, so that a report does not grow with the swarm. */
+export const MAX_LOADS = 200;
 
 export interface Unready {
   readonly member: string;

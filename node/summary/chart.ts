@@ -20,9 +20,20 @@ export interface Chart {
   readonly format: (value: number) => string;
   /** The generator's verdict for each interval, or null if it was `ok`. The verdict is also used as a CSS class. */
   readonly marks: readonly (string | null)[];
+  /** These are drawn as vertical lines. */
+  readonly events?: readonly ChartEvent[];
   /** If true, the values are integers and the axis gets no fractional ticks. */
   readonly isInteger?: true;
 }
+
+export interface ChartEvent {
+  readonly atS: number;
+  /** The legend names each kind once. The kind is also a CSS class. */
+  readonly kind: keyof typeof EVENT_NAMES;
+  readonly text: string;
+}
+
+const EVENT_NAMES = { joined: "agent joined", left: "agent left", lost: "agent lost", scaled: "load changed" };
 
 const WIDTH = 960;
 const HEIGHT = 200;
@@ -36,7 +47,7 @@ const MAX_TIME_TICKS = 10;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
 
 /** Draws the chart. Hovering over an interval shows its values in a tooltip. */
-export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart): Markup {
+export function lineChart({ title, atS, lines, format, marks, events = [], isInteger }: Chart): Markup {
   const widthS = intervalS(atS);
   const endS = atS.at(-1)! + widthS;
   const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
@@ -62,10 +73,13 @@ export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart
     const width = rounded(x(from + widthS) - x(from));
     const box = html`<rect x="${x(from)}" width="${width}" y="${TOP}" height="${y(0) - TOP}"/>`;
     const mark = marks[i] ?? null;
-    const note = mark === null ? "" : `, generator ${mark}`;
+    const happened = events.filter((event) => event.atS >= from && event.atS < from + widthS).map(({ text }) => text);
+    const note = [...(mark === null ? [] : [`generator ${mark}`]), ...happened].map((text) => `, ${text}`).join("");
     const tooltip = html`<title>${formatDuration(from * 1000)}: ${texts}${note}</title>`;
     return html`<g class="interval ${mark ?? ""}">${tooltip}${box}</g>`;
   });
+  const shown = events.filter((event) => event.atS <= endS);
+  const rules = shown.map((event) => html`<path class="event ${event.kind}" d="M${x(event.atS)} ${TOP}V${y(0)}"/>`);
   const swatch = (shape: Markup): Markup => html`<svg viewBox="0 0 20 8">${shape}</svg>`;
   const legend = [
     ...lines.map(
@@ -76,12 +90,15 @@ export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart
       .map(
         (mark) => html`<span class="${mark}">${swatch(html`<rect width="20" height="8"/>`)} generator ${mark}</span>`,
       ),
+    ...[...new Set(shown.map(({ kind }) => kind))].map(
+      (kind) => html`<span>${swatch(html`<path class="event ${kind}" d="M10 -2V10"/>`)} ${EVENT_NAMES[kind]}</span>`,
+    ),
   ];
   return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
 <svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
 ${values}
 ${times}
-${paths}
+${[...rules, ...paths]}
 ${intervals}
 </svg></figure>`;
 }

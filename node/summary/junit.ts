@@ -5,9 +5,9 @@ import type { Summary } from "../core/summary-type.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, onOneLine, sampleOf, timesText } from "./failures.ts";
 import { adviceFor, explained, hintFor } from "./hints.ts";
-import { lostVuSpans } from "./lost-vus.ts";
 import { escaped } from "./markup.ts";
 import { measuredText } from "./metrics.ts";
+import { lostVuSpans } from "./missing-load.ts";
 import { vuTimeText } from "./text.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 

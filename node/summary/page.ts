@@ -2,7 +2,7 @@
 // archive and show it.
 
 import type { Metric, SeriesPoint, Summary } from "../core/summary-type.ts";
-import { type Chart, intervalS, lineChart } from "./chart.ts";
+import { type Chart, type ChartEvent, intervalS, type Line, lineChart } from "./chart.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "./failures.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
@@ -100,6 +100,9 @@ function thresholds(summary: Summary): Markup[] {
   return table("Thresholds", ["metric", "must be", "is"], rows);
 }
 
+type Axis = Pick<Chart, "atS" | "marks" | "events">;
+type Field = "target" | "started" | "requests" | "failed" | "agents" | "vus" | "plannedVUs" | "lostVUs";
+
 /** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
 
@@ -114,59 +117,65 @@ function completeIntervals(summary: Summary): SeriesPoint[] {
 function charts(summary: Summary): Markup[] {
   const series = completeIntervals(summary);
   if (series.length === 0) return [];
-  const line = (name: string, className: "target" | "started" | "failed" | "agents") => ({
+  const axis: Axis = {
+    atS: series.map(({ t }) => t),
+    marks: series.map(({ generator = "ok" }) => (generator === "ok" ? null : generator)),
+    events: eventsOf(summary),
+  };
+  const line = (name: string, className: string, field: Field): Line => ({
     name,
-    className: className,
-    values: series.map((point) => point[className]),
+    className,
+    values: series.map((point) => point[field] ?? 0),
   });
+  const unlessZero = (one: Line): Line[] => (one.values.some((value) => value! > 0) ? [one] : []);
+  const chart = (title: string, lines: Line[], format: Chart["format"]): Markup[] =>
+    lines.length === 0 ? [] : [lineChart({ title, lines, format, ...axis })];
   // An interval without responses has no duration, which the series reports as 0.
-  const quantile = (className: "p50" | "p95" | "p99") => ({
-    name: className,
-    className: className,
-    values: series.map((point) => (point.p99 === 0 ? null : point[className])),
-  });
-  const rates = [
-    line(summary.changes?.length ? "target as scaled" : "target", "target"),
-    line("started", "started"),
-    line("failed requests", "failed"),
+  const quantiles = (["p50", "p95", "p99"] as const).map((name) => ({
+    name,
+    className: name,
+    values: series.map((point) => (point.p99 === 0 ? null : point[name])),
+  }));
+  const rate = (value: number): string => `${trim(value)}/s`;
+  const failed = line("failed requests", "failed", "failed");
+  // Summaries of 0.1.0 have no rate of requests, so their failures are drawn with the iterations.
+  const hasRequests = series.some(({ requests }) => requests !== undefined);
+  const iterations = [
+    // Scenarios that are driven by VUs have no target rate.
+    ...unlessZero(line(summary.changes?.length ? "target as scaled" : "target", "target", "target")),
+    line("started", "started", "started"),
+    ...(hasRequests ? [] : [failed]),
   ];
-  // Scenarios that are driven by VUs have no target rate, so the target line may be left out.
-  const hasTarget = series.some(({ target }) => target > 0);
-  const atS = series.map(({ t }) => t);
-  const marks = series.map(({ generator = "ok" }) => (generator === "ok" ? null : generator));
-  const all = [
-    lineChart({
-      title: "Iterations per second",
-      lines: hasTarget ? rates : rates.slice(1),
-      format: (value) => `${trim(value)}/s`,
-      atS,
-      marks,
-    }),
+  const vus = [line("planned", "target", "plannedVUs"), line("running", "started", "vus")].flatMap(unlessZero);
+  const agents = line("agents", "agents", "agents");
+  return [
+    ...chart("Iterations per second", iterations, rate),
+    ...chart("Requests per second", hasRequests ? [line("all requests", "started", "requests"), failed] : [], rate),
+    ...chart("Request duration", quantiles, duration),
+    ...chart("VUs", vus, trim),
+    ...observedCharts(series, axis),
+    ...chart("Lost VUs", unlessZero(line("planned but not run", "failed", "lostVUs")), trim),
+    ...(new Set(agents.values).size > 1
+      ? [lineChart({ title: "Agents", lines: [agents], format: trim, ...axis, isInteger: true })]
+      : []),
   ];
-  all.push(
-    lineChart({
-      title: "Request duration",
-      lines: [quantile("p50"), quantile("p95"), quantile("p99")],
-      format: duration,
-      atS,
-      marks,
+}
+
+function eventsOf({ series, changes = [] }: Summary): ChartEvent[] {
+  const ofMembers = series.flatMap((point) =>
+    (["joined", "left", "lost"] as const).flatMap((kind) => {
+      const count = point[kind] ?? 0;
+      return count === 0 ? [] : [{ atS: point.t, kind, text: `${count} ${count === 1 ? "agent" : "agents"} ${kind}` }];
     }),
   );
-  all.push(...observedCharts(series, { atS, marks }));
-  if (series.some(({ lostVUs = 0 }) => lostVUs > 0)) {
-    const lost = { name: "planned but not run", className: "failed", values: series.map(({ lostVUs = 0 }) => lostVUs) };
-    all.push(lineChart({ title: "Lost VUs", lines: [lost], format: trim, atS, marks }));
-  }
-  if (series.some(({ agents }) => agents !== series[0]!.agents)) {
-    all.push(
-      lineChart({ title: "Agents", lines: [line("agents", "agents")], format: trim, atS, marks, isInteger: true }),
-    );
-  }
-  return all;
+  const ofLoad = changes.map(({ atSeconds, factor }): ChartEvent => {
+    return { atS: atSeconds, kind: "scaled", text: factor === 0 ? "paused" : `load set to ${trim(factor)} x` };
+  });
+  return [...ofMembers, ...ofLoad];
 }
 
 /** Draws what was scraped from the target. An interval between two scrapes shows the value of the later one. */
-function observedCharts(series: readonly SeriesPoint[], axis: Pick<Chart, "atS" | "marks">): Markup[] {
+function observedCharts(series: readonly SeriesPoint[], axis: Axis): Markup[] {
   const observed = [
     { title: "Target CPU", name: "of one core", field: "targetCpu", format: (value: number) => `${trim(value)}%` },
     { title: "Target memory", name: "resident", field: "targetMemory", format: bytes },

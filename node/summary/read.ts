@@ -64,6 +64,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   plannedSeconds: v.exactOptional(amount),
   targets: v.exactOptional(v.array(v.string())),
   agents: v.object({ planned: v.number(), reported: v.number(), lost: v.number(), coverage: v.number() }),
+  members: v.exactOptional(v.array(v.object({ id: v.string(), load: amount, generator: verdict }))),
   iterations,
   vuTime: v.exactOptional(v.object({ plannedSeconds: amount, lostSeconds: amount })),
   changes: v.exactOptional(v.array(v.object({ atSeconds: v.number(), factor: amount }))),

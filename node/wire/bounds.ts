@@ -5,7 +5,7 @@
 
 import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, LOGS, MAX_ABSENCES, MEMBERS_KEPT } from "../core/limits.ts";
-import { DROP_REASONS, ERROR_KINDS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
+import { DROP_REASONS, ERROR_KINDS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
@@ -102,6 +102,7 @@ function totals(of: string): Record<string, number> {
     [`${of}.status`]: 1000,
     [`${of}.refusals`]: MAX_REFUSALS,
     [`${of}.unready`]: MAX_REFUSALS,
+    [`${of}.loads`]: MAX_LOADS,
     // The limit is doubled because a newer version may have more error kinds.
     [`${of}.errors`]: 2 * ERROR_KINDS.length,
   };

@@ -6,6 +6,7 @@ import {
   type CheckTotals,
   DROP_REASONS,
   type Interval,
+  type MemberLoad,
   nonEmpty,
   nonZero,
   type Point,
@@ -72,6 +73,7 @@ export function totalsToWire(totals: Totals): Loose {
     errors: totals.errors,
     refusals: totals.refusals,
     unready: totals.unready,
+    loads: totals.loads,
     series: totals.series && seriesToWire(totals.series),
   };
 }
@@ -104,12 +106,17 @@ export function totalsFromWire(wire: Loose): Totals {
     ...nonEmpty({ series: seriesFromWire(message(wire, "series")) }),
     ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
     ...nonEmpty({ unready: messages(wire, "unready").map(unreadyFromWire) }),
+    ...nonEmpty({ loads: messages(wire, "loads").map(loadFromWire) }),
   };
 }
 
 function refusalFromWire(wire: Loose): Refusal {
   const host = text(wire, "host", MAX_REASON_LENGTH);
   return { member: identifier(wire, "member"), target: count(wire, "target"), ...(host === "" ? {} : { host }) };
+}
+
+function loadFromWire(wire: Loose): MemberLoad {
+  return { member: identifier(wire, "member"), percent: count(wire, "percent", 100), verdict: count(wire, "verdict") };
 }
 
 function unreadyFromWire(wire: Loose): Unready {

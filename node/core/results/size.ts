@@ -13,6 +13,7 @@ const SKETCH_BYTES = 36;
 
 export function reportBytes({ totals, points }: Snapshot): number {
   let bytes = REPORT_BYTES + listBytes(totals.series ?? []) + 8 * (totals.checks.length + totals.status.length);
+  for (const { member } of totals.loads ?? []) bytes += member.length + 8;
   for (const { iterationDuration, pacing, phases } of totals.scenarios)
     bytes += fixedBytes(iterationDuration, pacing, ...phases);
   for (const { duration, latency, waiting } of totals.steps) bytes += fixedBytes(duration, latency, waiting);

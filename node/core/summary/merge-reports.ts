@@ -47,6 +47,7 @@ export interface Merged {
   readonly errors: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
   readonly unready: readonly Unready[];
+  readonly loads: NonNullable<Totals["loads"]>;
   readonly intervals: readonly Interval[];
   readonly delivery: Delivery["rows"] | null;
 }
@@ -82,6 +83,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
     errors: errorsOf(readings, released),
     refusals: totals.refusals ?? [],
     unready: totals.unready ?? [],
+    loads: totals.loads ?? [],
     delivery: delivery?.rows ?? null,
     intervals,
   };

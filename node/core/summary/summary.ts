@@ -10,7 +10,7 @@ import {
   type ScenarioTotals,
   type Snapshot,
 } from "../../metrics/results.ts";
-import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
+import { GENERATOR_VERDICTS, type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
 import { quantile } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
@@ -122,6 +122,7 @@ export function summarise(
     durationSeconds: round(seconds),
     ...plannedOf(plan),
     agents,
+    ...(!isFinal(clock) && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
     changes: changesOf(run, clock),
@@ -201,6 +202,18 @@ function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<S
       target: host ?? targets[target]!,
     }));
   return refusals.length === 0 ? {} : { refusals };
+}
+
+/** The last report of an agent that was lost still has its load, which is left out. */
+function loadsOf(members: Members, { loads }: Merged): Pick<Summary, "members"> {
+  const listed = loads
+    .filter(({ member }) => members.get(member)?.state === "alive")
+    .map(({ member, percent, verdict }) => ({
+      id: member,
+      load: percent / 100,
+      generator: GENERATOR_VERDICTS[verdict] ?? "bottleneck",
+    }));
+  return listed.length === 0 ? {} : { members: listed };
 }
 
 function scenariosOf(merged: Merged, clock: Clock): Summary["scenarios"] {

@@ -117,7 +117,7 @@ export class RunReport {
       this.#sent[index] = events;
     }
     this.#reported = last;
-    const totals = { ...this.#totals(), ...this.#results(this.#series.bounded(done)) };
+    const totals = { ...this.#totals(), ...this.#results(this.#series.bounded(done)), ...(!done && this.#load()) };
     return { run: this.#run, member: this.#member, sequence: ++this.#sequence, atMs, done, totals, points };
   }
 
@@ -144,6 +144,13 @@ export class RunReport {
     if (this.#needsSeries) return nonEmpty({ series });
     const others = series.filter(({ metric }) => metric !== REQUESTS && metric !== CHECKS);
     return { ...toPositional(this.#requests, series), ...nonEmpty({ series: others }) };
+  }
+
+  #load(): Pick<Totals, "loads"> {
+    if (this.#threads.length === 0) return {};
+    const percent = Math.min(100, Math.round(100 * Math.max(...this.#threads.map((one) => one.utilization || 0))));
+    const verdict = GENERATOR_VERDICTS.indexOf(worstVerdict(this.#threads.map((one) => one.verdict)));
+    return { loads: [{ member: this.#member, percent, verdict }] };
   }
 
   #intervalAt(atMs: number): number {

@@ -51,6 +51,7 @@ export const RUN_METERS = {
     "Iterations that were due and did not start",
   ),
   iterationsInFlight: gauge("iterations_in_flight", SCENARIO, "Iterations that have started and not yet ended"),
+  vus: gauge("vus", RUN, "VUs that are in an iteration at this agent, over all scenarios"),
   generatorVerdict: gauge(
     "generator_verdict",
     [...RUN, "thread"],

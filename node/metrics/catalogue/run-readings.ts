@@ -52,11 +52,16 @@ export function readingsOfRun(
     });
   };
   add(M.runInfo, [names.plan], 1);
+  const inFlight = scenarios.map(({ started, completed, interrupted }) =>
+    Math.max(0, started - completed - interrupted),
+  );
+  const vus = inFlight.reduce((sum, count) => sum + count, 0);
+  add(M.vus, [], vus);
   scenarios.forEach((scenario, i) => {
     const name = names.scenarios[i]!;
     readings.push({ meter: M.iterations, labels: [run, labelValue(name)], value: scenario.started, startMs });
     add(M.iterationsCompleted, [name], scenario.completed);
-    add(M.iterationsInFlight, [name], Math.max(0, scenario.started - scenario.completed - scenario.interrupted));
+    add(M.iterationsInFlight, [name], inFlight[i]!);
     DROP_REASONS.forEach((reason, r) => add(M.iterationsDropped, [name, reason], scenario.dropped[r] ?? 0));
     add(M.startDelay, [name], scenario.pacing);
     const phaseOf = detail === "full" ? name : "";

@@ -69,3 +69,24 @@ it("a run without an end keeps 900 points after a year, loses nothing, and is fi
   const { series, vuTime, state } = summarise(stopped, membersOf(member("a")), reports, NOW + yearMs + 3_600_000);
   assert.deepEqual([series.length, vuTime, state], [900, { plannedSeconds: yearMs / 100, lostSeconds: 0 }, "finished"]);
 });
+
+it("each point has the VUs that ran and that were planned, and the members that came and went", () => {
+  const members = membersOf(
+    member("a"),
+    member("b", { state: "lost", untilMs: NOW + 2500 }),
+    member("c", { state: "left", fromMs: NOW + 1000, untilMs: NOW + 4000 }),
+    member("after-the-end", { fromMs: NOW + 5000 }),
+  );
+  const reports = [report("a", [5, 5, 5, 5, 5]), report("b", [5, 5], { done: false })];
+  const { series } = summarise(RUN, members, reports, NOW + 60_000);
+  assert.deepEqual(
+    series.map(({ vus, plannedVUs, joined = 0, lost = 0, left = 0 }) => [vus, plannedVUs, joined, lost, left]),
+    [
+      [10, 10, 0, 0, 0],
+      [10, 10, 1, 0, 0],
+      [5, 10, 0, 1, 0],
+      [5, 10, 0, 0, 0],
+      [5, 10, 0, 0, 1],
+    ],
+  );
+});

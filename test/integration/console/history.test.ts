@@ -53,7 +53,7 @@ async function publish(agent, name, headers = {}) {
   const body = JSON.stringify({
     name,
     target: `http://127.0.0.1:${target.address().port}`,
-    scenarios: { main: { executor: "constant-arrival-rate", rate: 20, duration: "3s", flow } },
+    scenarios: { main: { executor: "constant-arrival-rate", rate: 20, duration: "5s", flow } },
     thresholds: { http_req_failed: ["rate<0.5"] },
   });
   const response = await fetch(`${agent.apiUrl}/api/v1/runs`, { method: "POST", body, headers });
@@ -67,12 +67,18 @@ test("runs are listed, reported and compared after every agent has been killed a
   const before = await swarmOn("a", "b", "c", "broken");
   const key = { "idempotency-key": "nightly" };
   const [good, bad] = await Promise.all([publish(before[0], "good", key), publish(before[3], "bad")]);
-  // Nobody asks for a summary, so the agents must store the runs by themselves.
+  await until("a running run shows the load of each agent", async () => {
+    const { members = [], state } = await get(before[1], `runs/${bad}`);
+    assert.notEqual(state, "finished");
+    return members.length === 4 && members.every(({ load }) => load >= 0 && load <= 1);
+  });
+  // Nobody asks for a final summary, so the agents must store the runs by themselves.
   await until("three disks hold both runs", () => ["a", "b", "c"].every((disk) => filesIn(disk).length === 2));
   await before[3].untilLogged(/cannot store runs in .*broken/);
   const live = await get(before[3], `runs/${good}`);
   const goodHits = hits.get("/good");
-  assert.equal(live.requests.total, goodHits, JSON.stringify(live.iterations));
+  assert.equal(live.requests.total, goodHits);
+  assert.equal(live.members, undefined);
   for (const agent of before) agent.kill();
   for (const file of filesIn("a")) assert.doesNotMatch(readFileSync(join(runsIn("a"), file), "utf8"), RegExp(TOKEN));
 
