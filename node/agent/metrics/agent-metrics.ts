@@ -1,7 +1,7 @@
 // Collects all metrics that an agent exports. They are read on demand, by a scraper or by the periodic push.
 
 import type { Dropped } from "../../core/dropped.ts";
-import type { MemberShare, SwarmEvent } from "../../core/events.ts";
+import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { OpenCounts } from "../../load/base/open-count.ts";
 import type { Measured } from "../../load/recording/report.ts";
@@ -15,9 +15,11 @@ import { mergeSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { Sketch } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
+import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
-import { withRates } from "../../plan/schedule/scaling.ts";
+import { factorAt, withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
+import { hasVuTime, scaledVus, vusAt } from "../../plan/schedule/vu-time.ts";
 import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
 
 /** The agent supplies the values of its metrics through these functions. */
@@ -59,6 +61,9 @@ export const LEAN_ABOVE_MEMBERS = 500;
  */
 const FINISHED_MS = 60_000;
 
+/** An observation is exported until the next one is overdue by this long, which means that another agent scrapes. */
+const OBSERVATION_GRACE_MS = 5000;
+
 /** What setup and teardown of one run have recorded on this agent. */
 interface PhaseSeries {
   readonly plan: string;
@@ -75,6 +80,7 @@ export class AgentMetrics {
   readonly #startMs: number;
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
   readonly #phases = new Map<string, PhaseSeries>();
+  readonly #observations = new Map<string, Observation>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
   /** Swarm events are counted by type. */
@@ -96,7 +102,15 @@ export class AgentMetrics {
     if (event.type !== "run") return;
     if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
     if (event.state === "scheduled" || event.state === "running") this.#activeRuns.add(event.run);
-    else if (this.#activeRuns.delete(event.run)) this.#gatherFinal(event.run);
+    else if (this.#activeRuns.delete(event.run)) {
+      this.#observations.delete(event.run);
+      this.#gatherFinal(event.run);
+    }
+  }
+
+  /** Stores this agent's latest scrape of a run's target. */
+  observed(run: string, observation: Observation): void {
+    if (this.#activeRuns.has(run)) this.#observations.set(run, observation);
   }
 
   /**
@@ -172,6 +186,8 @@ export class AgentMetrics {
           : readingsOfRun({ run, plan, scenarios: [] }, [], series, startMs, this.#detailOf(run, all.length)),
       ),
       ...running.flatMap(({ assignment }) => targetRates(assignment, share, nowMs)),
+      ...running.flatMap(({ assignment }) => plannedVus(assignment, nowMs)),
+      ...running.flatMap(({ assignment }) => this.#observedReadings(assignment, nowMs)),
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
       ...this.#swarmMetrics.read(
@@ -212,6 +228,18 @@ export class AgentMetrics {
     const detail = this.#details.get(run) ?? wanted;
     this.#details.set(run, detail);
     return detail;
+  }
+
+  #observedReadings({ run, plan, startAtMs }: Measured["assignment"], nowMs: number): Reading[] {
+    const last = this.#observations.get(run);
+    if (last === undefined || nowMs - last.atMs > (plan.observe?.intervalMs ?? 0) + OBSERVATION_GRACE_MS) return [];
+    const values = [
+      [RUN_METERS.observedCpu, last.cpuPercent === null ? null : last.cpuPercent / 100],
+      [RUN_METERS.observedMemory, last.memoryBytes],
+    ] as const;
+    return values.flatMap(([meter, value]) =>
+      value === null ? [] : { meter, labels: [run], value, startMs: startAtMs },
+    );
   }
 
   #versionOf(run: string, startMs: number): Reading[] {
@@ -266,6 +294,17 @@ export class AgentMetrics {
       ...Object.entries(dropped()).map(([what, count]) => reading(M.dropped, count, what)),
     ];
   }
+}
+
+/** Returns the VUs that each closed-model scenario with a duration currently requires of the whole swarm. */
+function plannedVus({ run, plan, startAtMs, endAtMs, factors }: Measured["assignment"], nowMs: number): Reading[] {
+  return plan.scenarios.flatMap(({ name, executor, startTimeMs }) => {
+    if (!hasVuTime(executor)) return [];
+    const elapsedMs = nowMs - startAtMs - startTimeMs;
+    const isRunning = elapsedMs >= 0 && elapsedMs < executorDurationMs(executor) && nowMs < endAtMs;
+    const value = isRunning ? scaledVus(vusAt(executor, elapsedMs), factorAt(factors ?? [], nowMs - startAtMs)) : 0;
+    return [{ meter: RUN_METERS.plannedVus, labels: [run, labelValue(name)], value, startMs: startAtMs }];
+  });
 }
 
 /** Returns this agent's current target rate for each arrival-rate scenario. Closed-model scenarios have no rate. */

@@ -1,5 +1,5 @@
-// Exports the metrics that need results from the whole swarm: whether thresholds hold and, at the lean detail level,
-// requests by name. For each run, only the first agent in hash order exports them.
+// Exports the metrics that need results from the whole swarm: whether thresholds hold, what subscribers missed and,
+// at the lean detail level, requests by name. For each run, only the first agent in hash order exports them.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { firstInHashOrder } from "../../core/view/rings.ts";
@@ -7,11 +7,13 @@ import type { Measured } from "../../load/recording/report.ts";
 import { RUN_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
+import { requestsOf } from "../../plan/requests.ts";
+import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 
 /** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
 const REFRESH_MS = 4500;
 
-export type SwarmResults = Pick<Summary, "thresholds" | "steps">;
+export type SwarmResults = Pick<Summary, "thresholds" | "steps" | "delivery" | "metrics">;
 
 const QUANTILES = [
   ["0.5", "med"],
@@ -49,7 +51,8 @@ export class SwarmMetrics {
       if (!runs.some(({ assignment }) => assignment.run === run)) this.#cache.delete(run);
     return runs.flatMap(({ assignment: { run, plan, startAtMs } }) => {
       const isLean = detailOf(run) === "lean";
-      const isWanted = isLean || plan.thresholds.length > 0;
+      const isWanted =
+        isLean || plan.thresholds.length > 0 || requestsOf(plan).some(({ step }) => step.method === "SUBSCRIBE");
       if (!isWanted || !firstInHashOrder(run, members, 1).includes(this.#self)) {
         this.#cache.delete(run);
         return [];
@@ -58,6 +61,7 @@ export class SwarmMetrics {
       if (gathered === null) return [];
       return [
         ...thresholdReadings(run, gathered, startAtMs),
+        ...deliveryReadings(run, gathered, startAtMs),
         ...(isLean ? requests(run, gathered, counts, startAtMs) : []),
       ];
     });
@@ -93,6 +97,20 @@ function thresholdReadings(run: string, { thresholds }: SwarmResults, startMs: n
     if (level === "warn") return { meter: M.thresholdWarning, labels, value: ok ? 0 : 1, startMs };
     return { meter: M.thresholdOk, labels, value: ok ? 1 : 0, startMs };
   });
+}
+
+/** These counts are gauges, because a message that seemed to be missing may still arrive. */
+function deliveryReadings(run: string, { delivery, metrics }: SwarmResults, startMs: number): Reading[] {
+  if (delivery === undefined) return [];
+  const readings = Object.entries(delivery).flatMap(([name, row]) =>
+    Object.entries(row).map(([result, value]): Reading => {
+      return { meter: M.delivery, labels: [run, labelValue(name), result], value, startMs };
+    }),
+  );
+  const error = metrics[E2E_ERROR];
+  if (error?.type === "gauge" && !error.noData)
+    readings.push({ meter: M.deliveryError, labels: [run], value: error.value / 1000, startMs });
+  return readings;
 }
 
 function requests(run: string, { steps }: SwarmResults, counts: CachedResults["counts"], startMs: number): Reading[] {

@@ -98,6 +98,7 @@ export class RunSupport {
         if (lastError === undefined) log.info({ run }, "this agent observes the target");
         if (error !== null && error !== lastError) log.warn({ run }, `the target could not be observed: ${error}`);
         lastError = error;
+        this.#options.metrics.observed(run, observation);
         shell.input({ kind: "observed", run, ...observation });
       },
     }).catch((err: unknown) => log.error({ run, err }, "the target is no longer observed"));

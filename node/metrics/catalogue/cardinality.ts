@@ -16,7 +16,7 @@ export const MAX_SERIES = 1000;
 const RESERVED = 200;
 
 /** A plan chooses the values of these labels freely, so their cardinality is unbounded. */
-const OPEN_LABELS: readonly string[] = ["request", "check", "scenario"];
+const OPEN_LABELS: readonly string[] = ["request", "check", "scenario", "protocol", "method"];
 /** These meters have at least one label whose values come from the plan. */
 const OPEN_METERS: ReadonlySet<Meter> = new Set(
   METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))),

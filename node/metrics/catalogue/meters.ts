@@ -52,6 +52,11 @@ export const RUN_METERS = {
   ),
   iterationsInFlight: gauge("iterations_in_flight", SCENARIO, "Iterations that have started and not yet ended"),
   vus: gauge("vus", RUN, "VUs that are in an iteration at this agent, over all scenarios"),
+  plannedVus: gauge(
+    "planned_vus",
+    SCENARIO,
+    "VUs that a constant-vus or ramping-vus scenario currently requires of the whole swarm; aggregate with max, not sum",
+  ),
   generatorVerdict: gauge(
     "generator_verdict",
     [...RUN, "thread"],
@@ -72,6 +77,16 @@ export const RUN_METERS = {
     "request_phase_duration_seconds",
     [...SCENARIO, "phase"],
     "Duration of each request phase: blocked, connecting, tls_handshaking, sending, waiting (last byte written to first byte read), receiving",
+  ),
+  operations: counter(
+    "operations",
+    [...RUN, "protocol", "method", "outcome"],
+    "Requests of every protocol other than HTTP, such as calls, messages and commands; requests_total counts them too",
+  ),
+  operationDuration: histogram(
+    "operation_duration_seconds",
+    [...RUN, "protocol", "method"],
+    "Duration of the requests of every protocol other than HTTP",
   ),
   startDelay: histogram(
     "request_start_delay_seconds",
@@ -97,6 +112,26 @@ export const RUN_METERS = {
     "1 while a threshold with the level warn is crossed, otherwise 0; such a threshold is not in threshold_ok",
   ),
   checks: counter("checks", [...SCENARIO, "check", "result"], "Checks evaluated on responses; result is pass or fail"),
+  observedCpu: gauge(
+    "observed_cpu_ratio",
+    RUN,
+    "CPU use of the target, where 1 is one core; reported by the agent that scrapes it for a plan with observe",
+  ),
+  observedMemory: gauge(
+    "observed_memory_bytes",
+    RUN,
+    "Resident memory of the target; reported by the agent that scrapes it for a plan with observe",
+  ),
+  delivery: gauge(
+    "delivery_messages",
+    [...RUN, "request", "result"],
+    "Messages of a subscribe step so far, as in the summary: received, missing, duplicated or unobserved; one agent reports it for the whole swarm",
+  ),
+  deliveryError: gauge(
+    "delivery_clock_error_seconds",
+    RUN,
+    "Bound of the error that the agents' clocks add to end-to-end latency; one agent reports it for the whole swarm",
+  ),
   swarmRequests: counter(
     "swarm_requests",
     [...RUN, "request", "outcome"],

@@ -96,6 +96,10 @@ function addRequests(add: Add, { tags, value }: Series, isFull: boolean): void {
   add(M.requestPhase, [scenario, "waiting"], value.waiting);
   add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
   add(M.requestDuration, [scenario, request, outcome], value.duration, own);
+  const [protocol, method] = [valueOf(tags, "protocol"), valueOf(tags, "method")];
+  if (protocol === "" || protocol === "http") return;
+  add(M.operations, [protocol, method, outcome], value.count);
+  add(M.operationDuration, [protocol, method], value.duration);
 }
 
 function addErrors(add: Add, { tags, value }: Series, isFull: boolean): void {
