@@ -15,7 +15,7 @@ export class BrokerProcess {
   /** The paths of a self-signed certificate for localhost and of its key. */
   readonly certificate = this.write("cert.pem", CERTIFICATE);
   readonly key = this.write("key.pem", KEY);
-  #launch: [command: string, args: string[], ready: RegExp, env: object];
+  #launch!: [command: string, args: string[], ready: RegExp, env: object];
   #child: ChildProcess | null = null;
   readonly #killOnExit = () => this.#child?.kill("SIGKILL");
 
@@ -32,7 +32,7 @@ export class BrokerProcess {
     process.once("exit", this.#killOnExit);
     let log = "";
     await new Promise<void>((resolve, reject) => {
-      const read = (chunk) => ready.test((log = log.slice(-20_000) + chunk)) && resolve();
+      const read = (chunk: Buffer) => ready.test((log = log.slice(-20_000) + chunk)) && resolve();
       child.stdout.on("data", read);
       child.stderr.on("data", read);
       child.once("error", reject);

@@ -10,7 +10,7 @@ import { CERTIFICATE, KEY } from "../../load/certificate.ts";
 import { freePort } from "../nginx.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
-const JARS = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "loadswarm-kafka/jars");
+const JARS = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "loadswarm-kafka/jars");
 /** These flags trade peak speed for a fast start and a small heap. */
 const JAVA = ["-Xmx400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", `${JARS}/*`];
 
@@ -19,12 +19,12 @@ export const kafkaMissing = existsSync(JARS) ? null : "Kafka is not installed (t
 
 export class Kafka extends BrokerProcess {
   /** This listener needs no login. */
-  port: number;
-  url: string;
+  port!: number;
+  url!: string;
   /** This listener needs TLS and a login with PLAIN or SCRAM-SHA-256. */
-  tlsUrl: string;
+  tlsUrl!: string;
   /** This listener tells its clients that the broker is at `kafka.test`, on the same port. */
-  renamedUrl: string;
+  renamedUrl!: string;
 
   static async start(): Promise<Kafka> {
     if (kafkaMissing !== null) throw new Error(kafkaMissing);
@@ -78,14 +78,16 @@ export class Kafka extends BrokerProcess {
   async offsets(name: string, count = 3): Promise<number[]> {
     const partitions = Array.from({ length: count }, (_, partitionIndex) => ({ partitionIndex, timestamp: -1n }));
     const [topic] = await this.#withAdmin((admin) => admin.listOffsets({ topics: [{ name, partitions }] }));
-    return topic.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ offset }) => Number(offset));
+    return topic!.partitions
+      .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+      .map(({ offset }) => Number(offset));
   }
 
   async count(topic: string): Promise<number> {
     return (await this.offsets(topic)).reduce((sum, each) => sum + each);
   }
 
-  async #withAdmin(use) {
+  async #withAdmin<T>(use: (admin: Admin) => Promise<T>): Promise<T> {
     const bootstrapBrokers = [`127.0.0.1:${this.port}`];
     const admin = new Admin({ clientId: "test", bootstrapBrokers, retries: 100, retryDelay: 100, timeout: 30_000 });
     try {

@@ -10,10 +10,15 @@ const BINARY = ["/usr/sbin/nats-server", "/usr/bin/nats-server", "/usr/local/bin
 /** This is the reason why NATS cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const natsMissing = BINARY === undefined ? "NATS is not installed (apt-get install nats-server)" : null;
 
+interface Reply {
+  readonly error?: { readonly description: string };
+  readonly state: { readonly messages: number };
+}
+
 export class Nats extends BrokerProcess {
-  port: number;
-  url: string;
-  tlsUrl: string;
+  port!: number;
+  url!: string;
+  tlsUrl!: string;
 
   /** The user may not use subjects that begin with `forbidden.`. `authorization` replaces that user. */
   static async start(authorization?: string): Promise<Nats> {
@@ -51,7 +56,7 @@ export class Nats extends BrokerProcess {
 
   async #ask(subject: string, body: string) {
     const client = await this.client();
-    const reply = (await client.request(`$JS.API.${subject}`, body, { timeout: 30_000 })).json();
+    const reply = (await client.request(`$JS.API.${subject}`, body, { timeout: 30_000 })).json<Reply>();
     await client.close();
     if (reply.error !== undefined) throw new Error(reply.error.description);
     return reply;

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "amqplib";
+import { type Channel, connect } from "amqplib";
 import { freePort } from "../nginx.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
@@ -16,10 +16,10 @@ export const rabbitMqMissing = existsSync(BINARY)
   : "RabbitMQ is not installed (apt-get install rabbitmq-server)";
 
 export class RabbitMq extends BrokerProcess {
-  port: number;
-  url: string;
-  tlsUrl: string;
-  #mapper: ChildProcess;
+  port!: number;
+  url!: string;
+  tlsUrl!: string;
+  #mapper!: ChildProcess;
 
   static async start(): Promise<RabbitMq> {
     if (rabbitMqMissing !== null) throw new Error(rabbitMqMissing);
@@ -64,7 +64,7 @@ export class RabbitMq extends BrokerProcess {
   }
 
   /** Calls `use` with a channel of a new connection. */
-  async withChannel(use) {
+  async withChannel<T>(use: (channel: Channel) => Promise<T>): Promise<T> {
     const connection = await connect({ hostname: "127.0.0.1", port: this.port, ...LOGIN });
     try {
       return await use(await connection.createChannel());
@@ -73,7 +73,7 @@ export class RabbitMq extends BrokerProcess {
     }
   }
 
-  create(queue: string, options = {}): Promise<void> {
+  create(queue: string, options = {}): Promise<unknown> {
     return this.withChannel((channel) => channel.assertQueue(queue, options));
   }
 

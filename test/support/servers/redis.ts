@@ -6,9 +6,9 @@ import { redisMissing } from "../redis.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
 export class Redis extends BrokerProcess {
-  port: number;
-  url: string;
-  tlsUrl: string;
+  port!: number;
+  url!: string;
+  tlsUrl!: string;
 
   /** The default user has the same password as the user of `LOGIN`. */
   static async start(): Promise<Redis> {

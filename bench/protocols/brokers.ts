@@ -1,0 +1,108 @@
+// Compares the acknowledged messages per CPU-second of NATS, AMQP, Kafka and Redis steps with those of a bare loop over
+// the same library. Run it as `node bench/protocols/brokers.ts [PROTOCOL…]`.
+
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import type { Summary } from "../../node/core/summary-type.ts";
+import { type BrokerProcess, LOGIN } from "../../test/support/servers/broker-process.ts";
+import { Kafka } from "../../test/support/servers/kafka.ts";
+import { Nats } from "../../test/support/servers/nats.ts";
+import { RabbitMq } from "../../test/support/servers/rabbitmq.ts";
+import { Redis } from "../../test/support/servers/redis.ts";
+import { measure } from "../peers/measure.ts";
+
+const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
+const BARE = fileURLToPath(new URL("brokers-bare.ts", import.meta.url));
+const CONNECTIONS = 50;
+const SIZE_BYTES = 256;
+const ROUNDS = 3;
+/** The cost of a short run is subtracted from that of a long one, which leaves out starting and warming up. */
+const SHORT_SECONDS = 3;
+const LONG_SECONDS = 13;
+const TIMEOUT_MS = 120_000;
+
+type Broker = BrokerProcess & { readonly url: string };
+
+interface Subject {
+  start(): Promise<Broker>;
+  readonly scenario: object;
+}
+
+interface Sample {
+  readonly messages: number;
+  readonly cpuSeconds: number;
+}
+
+const SUBJECTS: Readonly<Record<string, Subject>> = {
+  nats: { start: Nats.start, scenario: { nats: LOGIN, flow: [{ publish: "bench", size: SIZE_BYTES, ack: "flush" }] } },
+  amqp: {
+    async start() {
+      const rabbit = await RabbitMq.start();
+      await rabbit.create("bench", { durable: false, maxLength: 1000 });
+      return rabbit;
+    },
+    scenario: { amqp: LOGIN, flow: [{ publish: "bench", size: SIZE_BYTES }] },
+  },
+  kafka: {
+    async start() {
+      const kafka = await Kafka.start();
+      await kafka.create("bench", 1);
+      return kafka;
+    },
+    scenario: { flow: [{ publish: "bench", size: SIZE_BYTES }] },
+  },
+  redis: { start: Redis.start, scenario: { redis: LOGIN, flow: [{ redis: "SET bench", size: SIZE_BYTES }] } },
+};
+
+async function cpuOf(broker: Broker, args: readonly string[]): Promise<{ cpuSeconds: number; output: string }> {
+  const cost = await measure({ argv: [process.execPath, ...args], cwd: broker.folder }, TIMEOUT_MS);
+  if (cost.exitCode !== 0) throw new Error(`${args[0]} failed: ${cost.output}`);
+  return { cpuSeconds: cost.userSeconds + cost.systemSeconds, output: cost.output };
+}
+
+async function runOurs(broker: Broker, { scenario }: Subject, seconds: number): Promise<Sample> {
+  const scenarios = { bench: { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s`, ...scenario } };
+  const plan = broker.write("plan.json", JSON.stringify({ name: "bench", target: broker.url, scenarios }));
+  const { cpuSeconds } = await cpuOf(broker, [MAIN, "run", plan, "--workers", "1", "--json", "summary.json"]);
+  const { requests } = JSON.parse(readFileSync(`${broker.folder}/summary.json`, "utf8")) as Summary;
+  if (requests.failed > 0) throw new Error(`${requests.failed} messages failed`);
+  return { messages: requests.total, cpuSeconds };
+}
+
+async function runBare(broker: Broker, seconds: number): Promise<Sample> {
+  const { cpuSeconds, output } = await cpuOf(broker, [BARE, broker.url, CONNECTIONS, SIZE_BYTES, seconds].map(String));
+  return { messages: Number(output.trim().split("\n").at(-1)), cpuSeconds };
+}
+
+async function perCpuSecond(runFor: (seconds: number) => Promise<Sample>): Promise<number> {
+  const [short, long] = [await runFor(SHORT_SECONDS), await runFor(LONG_SECONDS)];
+  return (long.messages - short.messages) / (long.cpuSeconds - short.cpuSeconds);
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;
+}
+
+export async function run(names: readonly string[] = Object.keys(SUBJECTS)): Promise<void> {
+  for (const name of names) {
+    const subject = SUBJECTS[name];
+    if (subject === undefined) throw new Error(`${name} is not one of ${Object.keys(SUBJECTS).join(", ")}`);
+    const broker = await subject.start();
+    try {
+      const [ours, bare]: [number[], number[]] = [[], []];
+      for (let round = 0; round < ROUNDS; round++) {
+        bare.push(await perCpuSecond((seconds) => runBare(broker, seconds)));
+        ours.push(await perCpuSecond((seconds) => runOurs(broker, subject, seconds)));
+      }
+      const ratios = ours.map((each, round) => each / bare[round]!);
+      console.log(
+        `${name.padEnd(6)} ${median(ours).toFixed(0)} messages per CPU-second, bare loop ${median(bare).toFixed(0)}, ` +
+          `ratio ${median(ratios).toFixed(2)} (${ratios.map((ratio) => ratio.toFixed(2)).join(", ")})`,
+      );
+    } finally {
+      await broker.stop();
+    }
+  }
+}
+
+if (import.meta.main) await run(process.argv.length > 2 ? process.argv.slice(2) : undefined);
