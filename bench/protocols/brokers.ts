@@ -1,21 +1,26 @@
 // Compares the acknowledged messages per CPU-second of NATS, AMQP, Kafka and Redis steps with those of a bare loop over
-// the same library. Run it as `node bench/protocols/brokers.ts [PROTOCOL…]`.
+// the same library. It runs by itself, and takes `--only nats,amqp,kafka,redis` and `--rounds N`.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { type BrokerProcess, LOGIN } from "../../test/support/servers/broker-process.ts";
 import { Kafka } from "../../test/support/servers/kafka.ts";
 import { Nats } from "../../test/support/servers/nats.ts";
 import { RabbitMq } from "../../test/support/servers/rabbitmq.ts";
 import { Redis } from "../../test/support/servers/redis.ts";
+import { positive } from "../peers/command.ts";
 import { measure } from "../peers/measure.ts";
+import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
+import { median } from "../peers/results.ts";
 
 const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
 const BARE = fileURLToPath(new URL("brokers-bare.ts", import.meta.url));
 const CONNECTIONS = 50;
 const SIZE_BYTES = 256;
-const ROUNDS = 3;
+const GOAL = 0.7;
+const PINS = cores();
 /** The cost of a short run is subtracted from that of a long one, which leaves out starting and warming up. */
 const SHORT_SECONDS = 3;
 const LONG_SECONDS = 13;
@@ -55,7 +60,10 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
 };
 
 async function cpuOf(broker: Broker, args: readonly string[]): Promise<{ cpuSeconds: number; output: string }> {
-  const cost = await measure({ argv: [process.execPath, ...args], cwd: broker.folder }, TIMEOUT_MS);
+  const cost = await measure(
+    { argv: pinned(PINS.generator, [process.execPath, ...args]), cwd: broker.folder },
+    TIMEOUT_MS,
+  );
   if (cost.exitCode !== 0) throw new Error(`${args[0]} failed: ${cost.output}`);
   return { cpuSeconds: cost.userSeconds + cost.systemSeconds, output: cost.output };
 }
@@ -79,22 +87,26 @@ async function perCpuSecond(runFor: (seconds: number) => Promise<Sample>): Promi
   return (long.messages - short.messages) / (long.cpuSeconds - short.cpuSeconds);
 }
 
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;
-}
-
-export async function run(names: readonly string[] = Object.keys(SUBJECTS)): Promise<void> {
-  for (const name of names) {
+/** Returns true if every protocol meets the goal. */
+export async function run(args: string[] = []): Promise<boolean> {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text } });
+  const rounds = positive(values.rounds ?? "3", "--rounds");
+  // The brokers inherit this core.
+  pinSelfToTargetCore(PINS);
+  let isMet = true;
+  for (const name of values.only?.split(",") ?? Object.keys(SUBJECTS)) {
     const subject = SUBJECTS[name];
     if (subject === undefined) throw new Error(`${name} is not one of ${Object.keys(SUBJECTS).join(", ")}`);
     const broker = await subject.start();
     try {
       const [ours, bare]: [number[], number[]] = [[], []];
-      for (let round = 0; round < ROUNDS; round++) {
+      for (let round = 0; round < rounds; round++) {
         bare.push(await perCpuSecond((seconds) => runBare(broker, seconds)));
         ours.push(await perCpuSecond((seconds) => runOurs(broker, subject, seconds)));
       }
       const ratios = ours.map((each, round) => each / bare[round]!);
+      isMet &&= median(ratios) >= GOAL;
       console.log(
         `${name.padEnd(6)} ${median(ours).toFixed(0)} messages per CPU-second, bare loop ${median(bare).toFixed(0)}, ` +
           `ratio ${median(ratios).toFixed(2)} (${ratios.map((ratio) => ratio.toFixed(2)).join(", ")})`,
@@ -103,6 +115,7 @@ export async function run(names: readonly string[] = Object.keys(SUBJECTS)): Pro
       await broker.stop();
     }
   }
+  return isMet;
 }
 
-if (import.meta.main) await run(process.argv.length > 2 ? process.argv.slice(2) : undefined);
+if (import.meta.main) process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

@@ -4,7 +4,7 @@
 import type { LookupAddress } from "node:dns";
 import { type Socket, isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConnectionOptions, SASLOptions } from "@platformatic/kafka";
+import type { ConnectionOptions, SASLOptions, metadataV7 as Metadata } from "@platformatic/kafka";
 import { monotonicMs } from "../../base/clock.ts";
 import type { PreparedRequest } from "../../base/driver.ts";
 import { type Address, authorityOf, mapped } from "../../base/hosts.ts";
@@ -25,7 +25,7 @@ const MAX_TOPICS = 1_000;
 const CREATION_ATTEMPTS = 10;
 const CREATION_PAUSE_MS = 100;
 
-const NO_LEADER = new RequestError("refused", "LEADER_NOT_AVAILABLE: the partition has no leader");
+export const NO_LEADER = new RequestError("refused", "LEADER_NOT_AVAILABLE: the partition has no leader");
 const ENDED = new RequestError("reset", "the client has closed");
 
 export interface Leader extends Address {
@@ -51,6 +51,12 @@ function saslOf({
 }: Readonly<Record<string, string>>): SASLOptions | null {
   if (token !== undefined) return { mechanism: "OAUTHBEARER", token };
   return username === undefined ? null : ({ mechanism, username, password } as SASLOptions);
+}
+
+/** The library rejects a whole response if one partition has no leader, but the other partitions can still be used. */
+function usablePartOf(error: Error & { response?: Metadata.MetadataResponse }): Metadata.MetadataResponse {
+  if (error.response?.topics[0]?.errorCode !== 0) throw error;
+  return error.response;
 }
 
 export class Cluster {
@@ -100,7 +106,7 @@ export class Cluster {
     const [connection] = this.#connections.values();
     if (connection === undefined) throw ENDED;
     try {
-      const { brokers, topics } = await metadataV7.api.async(connection, [topic], true);
+      const { brokers, topics } = await metadataV7.api.async(connection, [topic], true).catch(usablePartOf);
       const byId = new Map(
         brokers.map(({ nodeId, host, port }) => [nodeId, { host, port, key: authorityOf({ host, port }) }]),
       );

@@ -9,7 +9,7 @@ import { bufferOf, headersOf } from "../broker/message.ts";
 import { type Done, LibraryTransport, whenWritten } from "../broker/transport.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
-import { Cluster, type Leaders } from "./cluster.ts";
+import { Cluster, type Leaders, NO_LEADER } from "./cluster.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { type Connection, murmur2, produceV7 } from "./library.ts";
 import { Reader } from "./reader.ts";
@@ -114,7 +114,8 @@ class KafkaTransport extends LibraryTransport {
   /** A broker that has answered with an error code is still usable. Any other failure makes the client start afresh. */
   #fail(call: MessageCall, error: unknown): void {
     this.#cluster.forgetLeaders();
-    if (codeOf(error) !== undefined || error === NO_PARTITION) this.reject(call, kafkaErrorOf(error));
+    if (codeOf(error) !== undefined || error === NO_PARTITION || error === NO_LEADER)
+      this.reject(call, kafkaErrorOf(error));
     else this.lose(error);
   }
 

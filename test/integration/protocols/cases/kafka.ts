@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { it } from "node:test";
 import { Consumer, stringDeserializers } from "@platformatic/kafka";
+import { driversOf } from "../../../load/protocols/support.ts";
 import { startTarget } from "../../../load/support.ts";
 import { LOGIN } from "../../../support/servers/broker-process.ts";
 import { Kafka, kafkaMissing } from "../../../support/servers/kafka.ts";
@@ -117,6 +118,22 @@ async function resumesAfterLostConnection(kafka) {
   assert.deepEqual([summary.metrics.messages_received.count, await kafka.count("resumed")], [10, 10]);
 }
 
+async function holdsBackWithoutLease(kafka, t) {
+  await kafka.create("held");
+  const { protocols } = driversOf(t);
+  const message = { awaitsReply: true, settings: { ack: "all" }, values: { topic: "held" } };
+  const request = { origin: kafka.url, body: "x", timeoutMs: 30_000, message };
+  const attempt = (mayBegin) =>
+    new Promise((resolve) => {
+      const sink = { mayBegin, onDeferred: () => resolve("deferred"), onSettled: ({ error }) => resolve(error) };
+      protocols.driverOf("kafka").send(request, sink);
+    });
+  // The lease lapses after the connection has opened, while the client asks for the leaders.
+  let checks = 0;
+  assert.deepEqual([await attempt(() => checks++ === 0), await kafka.count("held")], ["deferred", 0]);
+  assert.deepEqual([await attempt(() => true), await kafka.count("held")], [null, 1]);
+}
+
 async function runsOneLiner(kafka) {
   await kafka.create("devices");
   const sent = await shared.runOneLiner(kafka, `${kafka.url}/devices`);
@@ -134,6 +151,7 @@ export default (swarm) => {
       t.test("stores and delivers what three agents count", () => countsOnThreeAgents(kafka, swarm)),
       t.test("does not dial an advertised address that is not allowed", () => checksAdvertisedAddress(kafka)),
       t.test("reads on from its offsets after a lost connection", () => resumesAfterLostConnection(kafka)),
+      t.test("holds a record back if the lease lapses on its way", (each) => holdsBackWithoutLease(kafka, each)),
       t.test("runs the one-liner with payloads of the exact size", () => runsOneLiner(kafka)),
     ]);
     await t.test("reports a frozen and a killed broker, and connects again", () =>
