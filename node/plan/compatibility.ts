@@ -88,6 +88,7 @@ function refusedSelector({ tags, isQuoted }: Threshold): string[] {
 function* misread(requests: readonly PlannedRequest[]): Generator<string> {
   for (const { step } of requests) {
     if (jsonPathsOf(step).some((path) => parseJsonPath(path)?.includes("length"))) yield ".length in a JSON path";
+    if (step.protocol === "mqtt" && step.message.stamp === "marker") yield "$STAMP in a message";
     // Other variables outside strings are mostly numbers, which the release sends correctly.
     if (step.bodyFormat === "json" && /^\s*\{\{\s*\w+\s*\}\}\s*$/.test(step.body ?? ""))
       yield "a variable as a whole JSON body";

@@ -378,6 +378,8 @@ export interface ThinkStep {
   readonly kind: "think";
   readonly minMs: number;
   readonly maxMs: number;
+  /** The template of a pause that comes from a variable. `minMs` and `maxMs` are then 0. */
+  readonly template?: string;
 }
 
 /**

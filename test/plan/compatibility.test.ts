@@ -9,6 +9,7 @@ import { toJsonSchema } from "@valibot/to-json-schema";
 import { needsSeries, newFeatures } from "../../node/plan/compatibility.ts";
 import { PLAN } from "../../node/plan/document/schema.ts";
 import { parseCanonical, parsePlan } from "../../node/plan/parse.ts";
+import { PROTOCOLS } from "../../node/plan/protocols/protocols.ts";
 import { withTables } from "../../node/plan/schema/data.ts";
 import { METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { descriptorIn } from "../support/protos.ts";
@@ -112,7 +113,19 @@ const CASES = [
     ["a gRPC check or capture that is not spelt as in ProtoJSON"],
     false,
   ],
+  [message({ publish: "t", qos: 1, retain: true }, { clientId: "d{{ vu }}", username: "u" }), [], false],
+  [message({ publish: "t", size: 9, ack: 1 }), ["size in an MQTT step", "ack in an MQTT step"], true],
+  [message({ subscribe: "t/#" }), ["subscribe in an MQTT step"], true],
+  [message({ publish: "t" }, { version: 5, keepAlive: "5s" }), ["mqtt.version", "mqtt.keepAlive"], true],
+  [message({ publish: "t", message: "$STAMP" }), ["$STAMP in a message"], false],
+  [message({ publish: "t" }, undefined, "mqtt+ws://127.0.0.1"), ["a target with a new scheme"], true],
+  [message({ send: { size: 9 } }, undefined, "tcp://127.0.0.1:1"), ["a binary payload", "size in a send step"], true],
 ];
+
+function message(step, mqtt = undefined, target = "mqtt://127.0.0.1") {
+  const a = { executor: "constant-vus", vus: 1, duration: "1s", mqtt, flow: [step] };
+  return JSON.stringify({ name: "p", target, scenarios: { a } });
+}
 
 it("newFeatures names what a plan uses, and only a plan that the release refuses needs series", () => {
   for (const [text, features, isRefused] of CASES) {
@@ -148,13 +161,27 @@ describe("the parser of the last release", { skip: !hasReleasedCommit() }, () =>
       });
       return keys;
     };
+    const known = `ack as attribute auth base64 basic bearer bodyFile bodySize ca cert choose cleanSession
+      contentType count css default defaults else env eq exists fail failOn file filename files flags
+      from group gt gte hex hosts idleTimeout if in index insecure interval keepAlive key length level
+      loop lt lte multipart ne not observe order over pacing parallel path per pick pool prefix proxy
+      query resume rowCount serverName set setup sha256 size sizeBytes strict subscribe suffix tags
+      teardown that tls topic type until url value vuSetup while will`.split(/\s+/);
+    // The release refuses every step of a protocol that it lacks, whatever its keys are.
+    const lacked = Object.entries(PROTOCOLS).filter(([name]) => !["http", "grpc", "socket", "mqtt"].includes(name));
+    const refused = lacked.flatMap(([name, { schema, scenarioSchema = schema, broker }]) => {
+      const own = Object.entries({ ...broker?.publishKeys, ...broker?.subscribeKeys });
+      return [
+        name,
+        ...keysOf(schema),
+        ...keysOf(scenarioSchema),
+        ...own.flatMap(([key, value]) => [key, ...keysOf(value)]),
+      ];
+    });
+    const added = [...keysOf(PLAN).difference(keysOf(released.PLAN))].sort();
     assert.deepEqual(
-      [...keysOf(PLAN).difference(keysOf(released.PLAN))].sort(),
-      `as attribute auth base64 basic bearer bodyFile bodySize ca cert choose contentType count css default defaults else
-      env eq exists fail failOn file filename files flags from group gt gte hex hosts idleTimeout if in index insecure
-      interval key length level loop lt lte multipart ne not observe order over pacing parallel path per pick pool prefix
-      proxy query resume rowCount serverName set setup sha256 sizeBytes strict suffix tags teardown that tls type until
-      url value vuSetup while`.split(/\s+/),
+      added.filter((key) => known.includes(key) || !refused.includes(key)),
+      known,
     );
     assert.deepEqual(METRICS, released.METRICS);
   });

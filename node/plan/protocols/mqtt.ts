@@ -143,7 +143,6 @@ export const MQTT = brokerDefinition({
     const newSyntax = [
       ...present(written, NEW_STEP_KEYS).map((key) => `${key} in an MQTT step`),
       ...present(settings, NEW_CONNECTION_KEYS).map((key) => `mqtt.${key}`),
-      ...(message.stamp === "marker" ? ["$STAMP in a message"] : []),
     ];
     const keepAlive = "keepAlive" in settings ? { keepAliveSeconds: ms(settings["keepAlive"], 0) / 1000 } : {};
     return {
