@@ -9,7 +9,7 @@ export type Mask = (text: string) => string;
 
 export function maskOf(secrets: readonly string[]): Mask {
   const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(withBase64));
-  return spellings.length === 0 ? (text) => text : (text) => spellings.reduce(maskEchoes, text);
+  return spellings.length === 0 ? (text) => text : (text) => maskEchoes(text, spellings);
 }
 
 /** Returns each value in each spelling that a request may use or a target may echo, the longest first. */
@@ -17,15 +17,23 @@ export function spellingsOf(values: readonly string[]): string[] {
   return [...new Set(values.flatMap((value) => [value, ...escapesOf(value)]))].sort((a, b) => b.length - a.length);
 }
 
-export function maskEchoes(text: string, secret: string): string {
-  const prefix = secret.slice(0, MIN_PREFIX_CHARS);
-  let masked = "";
-  let end = 0;
-  for (let at = text.indexOf(prefix); at >= 0; at = text.indexOf(prefix, end)) {
-    masked += text.slice(end, at) + MASK;
-    for (end = at; end - at < secret.length && text[end] === secret[end - at];) end++;
+/** All spellings are searched before any is masked, because one that matches only in part would break up the others. */
+export function maskEchoes(text: string, spellings: readonly string[]): string {
+  const ranges: [start: number, end: number][] = [];
+  for (const secret of spellings) {
+    const prefix = secret.slice(0, MIN_PREFIX_CHARS);
+    for (let at = text.indexOf(prefix), end = 0; at >= 0; at = text.indexOf(prefix, end)) {
+      for (end = at; end - at < secret.length && text[end] === secret[end - at];) end++;
+      ranges.push([at, end]);
+    }
   }
-  return masked + text.slice(end);
+  let masked = "";
+  let done = 0;
+  for (const [start, end] of ranges.sort(([a], [b]) => a - b)) {
+    if (start >= done) masked += text.slice(done, start) + MASK;
+    done = Math.max(done, end);
+  }
+  return masked + text.slice(done);
 }
 
 function withBase64(secret: string): string[] {
@@ -36,5 +44,6 @@ function escapesOf(value: string): string[] {
   const json = JSON.stringify(value).slice(1, -1);
   const html = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
   const form = new URLSearchParams({ "": value }).toString().slice(1);
-  return [json, json.replaceAll("/", "\\/"), html, encodeURIComponent(value.toWellFormed()), form];
+  const nested = JSON.stringify(json).slice(1, -1);
+  return [json, nested, json.replaceAll("/", "\\/"), html, encodeURIComponent(value.toWellFormed()), form];
 }

@@ -23,7 +23,7 @@ const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>[^<
 
 export function maskCredentials(text: string, request: PreparedRequest | null): string {
   const secrets = request === null ? [] : secretsOf(request);
-  return maskText(maskMembers(secrets.reduce(maskEchoes, text)))
+  return maskText(maskMembers(maskEchoes(text, secrets)))
     .replace(JWT, MASK)
     .replace(AFTER_SCHEME, `$1$2${MASK}`)
     .replace(HEADER_LINE, (line, name, colon) => (isCredentialName(name) ? name + colon + MASK : line))
