@@ -76,10 +76,15 @@ export default (swarm: Swarm) => {
     const thresholds = { message_e2e_latency: ["p(95)<60000"], "messages_duplicated{name:all}": ["count==0"] };
     const summary = await swarm.run({ name: "mqtt-ledger", target: broker.url, scenarios, thresholds });
     const { all, shared } = summary.delivery;
+    const published = broker.received.map(({ topic }) => topic);
+    const [open, lost] = ["open/", "lost/"].map((start) => published.filter((topic) => topic.startsWith(start)).length);
     // On a busy machine a subscriber may join too late or leave too soon, and what it then lacks is unobserved.
-    assert.deepEqual([all.received + all.missing + all.unobserved, shared.received + shared.unobserved], [180, 30]);
+    assert.deepEqual(
+      [all.received + all.missing + all.unobserved, shared.received + shared.unobserved],
+      [3 * (open + lost), open],
+    );
     assert.deepEqual([all.duplicated, shared.duplicated, shared.missing], [0, 0, 0]);
-    assert.ok(all.received > 0 && all.received <= 90 && all.missing <= 90, JSON.stringify(all));
+    assert.ok(all.received > 0 && all.received <= 3 * open && all.missing <= 3 * lost, JSON.stringify(all));
     const { messages_received, message_e2e_latency, message_e2e_error } = summary.metrics;
     assert.equal(messages_received.count, broker.log.match(/Sending PUBLISH/g).length);
     assert.deepEqual([message_e2e_latency.count, summary.verdict], [messages_received.count, "pass"]);
