@@ -91,8 +91,9 @@ class BarProgress implements Progress {
         detail: printable([...conditions, detailOf(summary, name)].join(", ")),
       };
       const value = Math.floor(scenario.progress * 100);
+      const look = hasEnd(summary) ? {} : { format: "  {scenario}  {detail}" };
       const bar = this.#byScenario.get(name);
-      if (bar === undefined) this.#byScenario.set(name, this.#bars.create(100, value, payload));
+      if (bar === undefined) this.#byScenario.set(name, this.#bars.create(100, value, payload, look));
       else bar.update(value, payload);
     }
     const rows = liveFigures(summary).filter((row) => row.length > 0);
@@ -156,7 +157,8 @@ class LineProgress implements Progress {
     this.#lastStatus = summary.state + conditions;
     this.#isRunning = summary.state === "running";
     const scenarios = Object.entries(summary.scenarios).map(
-      ([name, { progress }]) => `${name} ${Math.floor(progress * 100)}%, ${detailOf(summary, name)}`,
+      ([name, { progress }]) =>
+        `${name}${hasEnd(summary) ? ` ${Math.floor(progress * 100)}%,` : ":"} ${detailOf(summary, name)}`,
     );
     const figures = liveFigures(summary).flatMap((row) =>
       row.length === 0 ? [] : row.map(({ text }) => text).join(", "),
@@ -180,6 +182,11 @@ class LineProgress implements Progress {
 function conditionsOf({ noQuorum, changes = [], durationSeconds }: Summary): string[] {
   const factor = changes.findLast(({ atSeconds }) => atSeconds <= durationSeconds)?.factor ?? 1;
   return [...(noQuorum ? ["no quorum"] : []), ...(factor === 1 ? [] : [factorText(factor)])];
+}
+
+/** Agents of the first release send no planned length either. Their summaries lack the requests in each point too. */
+function hasEnd({ plannedSeconds, series }: Summary): boolean {
+  return plannedSeconds !== undefined || series.every(({ requests }) => requests === undefined);
 }
 
 function detailOf(summary: Summary, name: string): string {
