@@ -6,6 +6,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
+import { phaseTimeoutMs } from "../core/runs/phase-record.ts";
 import { runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
@@ -62,6 +63,8 @@ const START_LEAD_MS = 2000;
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;
+/** After a setup the load threads must first take its result. With less, a busy machine drops the first arrival. */
+const LEAD_AFTER_SETUP_MS = 400;
 
 export type { RunView };
 
@@ -256,7 +259,10 @@ export class Agent {
       document: parsed.document,
       planHash: hash,
       keyHash: hashOfKey,
-      leadMs: this.#engine.leadMs(parsed.plan),
+      leadMs: Math.max(
+        this.#engine.leadMs(parsed.plan),
+        phaseTimeoutMs(parsed.plan, "setup") === null ? 0 : LEAD_AFTER_SETUP_MS,
+      ),
       needsQuorum: true,
       ...(level === undefined ? {} : { level }),
       ...(permit === null ? {} : { permit }),

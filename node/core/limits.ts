@@ -557,8 +557,6 @@ export const MAX_DIRECTOR_POLL_MS = 3000;
  * With less, a lone agent on a busy machine misses its first arrival.
  */
 export const MIN_PREPARED_LEAD_MS = 50;
-/** After a setup the lead is longer, because the load threads must first take its result and compile their flows. */
-export const MIN_LEAD_AFTER_SETUP_MS = 400;
 /** The others take over the share of a member that is not ready this long after the decision, when all know of it. */
 export const ABSENCE_LEAD_MS = 1000;
 /**

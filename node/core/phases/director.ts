@@ -9,7 +9,6 @@ import {
   MAX_DIRECTOR_POLL_MS,
   MAX_PHASE_ATTEMPTS,
   MIN_DIRECTOR_POLL_MS,
-  MIN_LEAD_AFTER_SETUP_MS,
   MIN_PREPARED_LEAD_MS,
   PHASE_SLACK_MS,
   PREPARE_TIMEOUT_MS,
@@ -161,8 +160,7 @@ export class Director {
     if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + STRAGGLER_MS) return null;
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
-    const minLeadMs = control.setup === undefined ? MIN_PREPARED_LEAD_MS : MIN_LEAD_AFTER_SETUP_MS;
-    const startAtMs = nowMs + Math.max(minLeadMs, this.leadMs, plan.start.delayMs);
+    const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
     if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
     // A member that was just removed still has a share under the followed view, for as long as its lease may last.
     const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);
