@@ -58,6 +58,8 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
     if (plan[key] !== undefined) yield key;
   if (plan.targets.some((target) => !RELEASED.schemes.test(target))) yield "a target with a new scheme";
   if (thresholds.some(({ metric }) => metric === ITERATION_FAILED)) yield `a threshold on ${ITERATION_FAILED}`;
+  if (thresholds.some(({ metric }) => metric.startsWith("grpc_streams"))) yield "gRPC streams";
+  if (plan.protos?.reflect === true) yield "gRPC server reflection";
   yield* plan.newSyntax ?? [];
   if (thresholds.some(({ level }) => level !== undefined)) yield "a threshold with a level";
   if (new Set(thresholds.map(({ metric, tags }) => metric + JSON.stringify(tags))).size > RELEASED.thresholds)

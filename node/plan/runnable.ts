@@ -17,7 +17,7 @@ export function notRunnable(plan: Plan): Diagnostic[] {
       "still refers to a CSV file: publish it with `loadswarm publish`, which puts the rows into the plan";
     diagnostics.push({ path: `data.${name}`, line: 1, column: 1, message });
   }
-  if (plan.protos !== undefined && Object.keys(plan.protos.nested).length === 0) {
+  if (plan.protos !== undefined && plan.protos.reflect !== true && Object.keys(plan.protos.nested).length === 0) {
     const message =
       "still refers to .proto files: publish it with `loadswarm publish`, which puts their types into the plan";
     diagnostics.push({ path: "protos", line: 1, column: 1, message });

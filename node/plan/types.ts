@@ -86,6 +86,8 @@ export interface Descriptor {
   readonly nested: Readonly<Record<string, unknown>>;
   /** The other methods in the .proto files, which are suggested when a method name is misspelt. */
   readonly others?: readonly string[];
+  /** The types of the other methods are asked from the target. */
+  readonly reflect?: true;
 }
 
 export type OnMinority = "stop" | "hold";

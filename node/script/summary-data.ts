@@ -108,7 +108,10 @@ function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
   if (metric.type === "gauge") return metric.noData !== true;
-  return metric.count > 0 || !/^(?:dropped_iterations|http_reqs|iterations|ws_sessions|ws_msgs_\w+)$/.test(name);
+  return (
+    metric.count > 0 ||
+    !/^(?:dropped_iterations|http_reqs|iterations|ws_sessions|ws_msgs_\w+|grpc_streams\w*)$/.test(name)
+  );
 }
 
 /** The summary writes a selector without blanks and quotes, while a script looks it up as it wrote it. */

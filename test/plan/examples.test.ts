@@ -8,7 +8,6 @@ import { parse } from "yaml";
 import { fileReferences } from "../../node/plan/files.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
-import { protoPaths } from "../../node/plan/schema/protos.ts";
 import { formatDiagnostics } from "../../node/plan/syntax/diagnostics.ts";
 import { render as planJsonSchema } from "../docs/plan-schema-page.ts";
 
@@ -31,7 +30,7 @@ for (const file of FILES) {
       format === "csv" ? { table, csv: name } : [],
     );
     for (const { csv } of references) assert.ok(existsSync(new URL(csv, EXAMPLES)), csv);
-    const protos = protoPaths(result.document);
+    const protos = [JSON.parse(result.document).protos ?? []].flat();
     for (const path of protos) assert.ok(existsSync(new URL(path, EXAMPLES)), path);
     const open = [...references.map(({ table }) => `data.${table}`), ...(protos.length > 0 ? ["protos"] : [])];
     assert.deepEqual(

@@ -11,7 +11,6 @@ import { vuLimitWarning } from "../../load/vu-limit.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { fileReferences } from "../../plan/files.ts";
 import { parsePlan } from "../../plan/parse.ts";
-import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
@@ -19,8 +18,8 @@ import type { Diagnostic, Plan } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
-import { descriptorOf } from "./proto-descriptor.ts";
-import { isOnlyInProtoComments, readProtos } from "./proto-files.ts";
+import { withEmbeddedProtos } from "./proto-embedding.ts";
+import { isOnlyInProtoComments } from "./proto-files.ts";
 import type { FileSource } from "./referenced-files.ts";
 
 const require = createRequire(import.meta.url);
@@ -127,17 +126,12 @@ function withFiles(document: string, source: FileSource, files: string[]): Pick<
 }
 
 function withProtoFiles(document: string, { name: file, folder }: FileSource, files: string[]): string {
-  const paths = protoPaths(document);
-  if (paths.length === 0) return document;
   const read = (path: string): string => {
     files.push(path);
     return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`, isOnlyInProtoComments);
   };
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
-  return withProtos(
-    document,
-    descriptorOf(readProtos(paths, resolve(folder), { read, find }), methodsCalled(document)),
-  );
+  return withEmbeddedProtos(document, resolve(folder), { read, find });
 }
 
 /** Maps the diagnostics of the inlined document back to positions in the user's text, and sorts them by position. */

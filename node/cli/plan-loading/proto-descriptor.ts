@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import type { Enum, Field, NamespaceBase, ReflectionObject, Root, Type } from "protobufjs";
 import { LIMITS } from "../../plan/defaults.ts";
+import { ANY, typeOfUrl } from "../../plan/protobuf/any.ts";
 import { methodIn, methodsOf } from "../../plan/schema/protos.ts";
 import type { Descriptor } from "../../plan/types.ts";
 
@@ -12,9 +13,9 @@ type Json = Record<string, unknown>;
 
 /**
  * Builds the descriptor for `methods`, each written as `package.Service/Method`. If one is missing, the descriptor also
- * lists the other available methods, for the error message.
+ * lists the other available methods, for the error message. The plan's messages put the types `named` into an `Any`.
  */
-export function descriptorOf(root: Root, methods: readonly string[]): Descriptor {
+export function descriptorOf(root: Root, methods: readonly string[], named: readonly string[] = []): Descriptor {
   const { Service } = require("protobufjs") as typeof import("protobufjs");
   const all = methodsOf(root);
   const needed = new Set<ReflectionObject>();
@@ -23,6 +24,7 @@ export function descriptorOf(root: Root, methods: readonly string[]): Descriptor
     const { resolvedRequestType, resolvedResponseType } = methodIn(root, name);
     for (const type of [resolvedRequestType!, resolvedResponseType!]) need(type, needed);
   }
+  if ([...needed].some(({ fullName }) => fullName === ANY)) needForAny(root, named, needed);
   const partsOf = (space: NamespaceBase): Json =>
     Object.fromEntries(
       space.nestedArray.map((each) => [each.name, partOf(each)] as const).filter(([, part]) => part !== null),
@@ -44,6 +46,38 @@ function need(type: Type | Enum, needed: Set<ReflectionObject>): void {
   needed.add(type);
   if ("fieldsArray" in type)
     for (const { resolvedType } of type.fieldsArray) if (resolvedType !== null) need(resolvedType, needed);
+}
+
+/**
+ * An `Any` may hold any message, so the other messages of the files are added for as long as the plan has room. Those
+ * that describe .proto files themselves are large and left out, unless the plan names one.
+ */
+function needForAny(root: Root, named: readonly string[], needed: Set<ReflectionObject>): void {
+  for (const type of named.map((name) => typeOfUrl(root, name))) if (type !== null) need(type, needed);
+  let room = LIMITS.protoFieldsInAll / 2 - sum(needed);
+  const isGoogles = (type: Type): number => Number(type.fullName.startsWith(".google."));
+  for (const type of messagesIn(root).toSorted((a, b) => isGoogles(a) - isGoogles(b))) {
+    if (/^\.google\.(?:api\.|protobuf\.\w*(?:Descriptor|Option|Feature|Code))/.test(type.fullName)) continue;
+    const withParts = new Set<ReflectionObject>();
+    need(type, withParts);
+    const added = withParts.difference(needed);
+    if (sum(added) > room || [...added].some((each) => sizeOf(each) > LIMITS.protoFields)) continue;
+    room -= sum(added);
+    for (const each of added) needed.add(each);
+  }
+}
+
+function sizeOf(type: ReflectionObject): number {
+  return Object.keys((type as Type).fields ?? (type as Enum).values).length;
+}
+
+function sum(types: ReadonlySet<ReflectionObject>): number {
+  return [...types].reduce((total, each) => total + sizeOf(each), 0);
+}
+
+function messagesIn(space: NamespaceBase): Type[] {
+  const inner = space.nestedArray.flatMap((each) => ("nestedArray" in each ? messagesIn(each as NamespaceBase) : []));
+  return "fieldsArray" in space ? [space as Type, ...inner] : inner;
 }
 
 function servicePart(service: import("protobufjs").Service, methods: readonly string[]): Json | null {

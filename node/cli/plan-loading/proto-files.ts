@@ -1,11 +1,9 @@
 // Reads the .proto files that a plan lists, along with their imports.
 
-import { createRequire } from "node:module";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, normalize, resolve, sep } from "node:path";
 import type { Root } from "protobufjs";
 import { LoadswarmError } from "../../common/errors.ts";
-
-const require = createRequire(import.meta.url);
+import { parseSources, type Source } from "../../plan/protobuf/sources.ts";
 
 /** `read` returns the text of a file. `find` returns the real path of a file, or null if it does not exist. */
 export interface Files {
@@ -14,36 +12,46 @@ export interface Files {
 }
 
 /**
- * Loads all types and methods of the files. Plans have no include path, so an import is searched for in the plan's
- * folder, then in the importing file's folder and each of its parents.
+ * Loads all types and methods of the files. An import is searched for in the import paths, in the plan's folder, in the
+ * importing file's folder and each of its parents, and among the listed files.
  * @throws LoadswarmError PLAN_INVALID for a syntax error, a missing import or an unresolved type
  */
-export function readProtos(paths: readonly string[], folder: string, files: Files): Root {
-  const protobuf = require("protobufjs") as typeof import("protobufjs");
-  const root = new protobuf.Root();
-  const known = new Set<string>();
-  const bundled = new Set<string>();
-  const open = paths.map((path) => resolve(folder, path));
-  for (let file = open.shift(); file !== undefined; file = open.shift()) {
-    // A file that is reachable by two paths is loaded once. Its imports are resolved from the path used, not the real
-    // path.
-    const real = files.find(file) ?? file;
-    if (known.has(real)) continue;
-    known.add(real);
-    const imports = attempt(`${file} is not a valid .proto file`, () => {
-      // The parser ends a comment only at a line feed.
-      const { imports = [], weakImports = [] } = protobuf.parse(files.read(file!).replace(/\r\n?/g, "\n"), root);
-      return [...imports, ...weakImports];
-    });
-    for (const name of imports) {
-      const found = find(name, file, folder, files);
-      if (found !== null) open.push(found);
-      else if (!bundled.has(name)) addBundled(root, name, file, folder);
-      bundled.add(name);
-    }
-  }
-  attempt("the types in the plan's .proto files cannot be resolved", () => root.resolveAll());
-  return root;
+export function readProtos(
+  paths: readonly string[],
+  folder: string,
+  files: Files,
+  importPaths: readonly string[] = [],
+): Root {
+  const included = importPaths.map((path) => resolve(folder, path));
+  const exists = (path: string): boolean => files.find(path) !== null;
+  const absent = included.find((path) => !exists(path));
+  if (absent !== undefined)
+    throw invalid(`the import path ${absent} does not exist`, "The folders of importPaths are relative to the plan.");
+  // The imports of a file are resolved from the path that was used, not from its real path.
+  const sourceOf = (path: string): Source => ({
+    path,
+    identity: files.find(path) ?? path,
+    read: () => files.read(path),
+  });
+  const listed = paths.map(
+    (path) => [folder, ...included].map((place) => resolve(place, path)).find(exists) ?? resolve(folder, path),
+  );
+  return parseSources(listed.map(sourceOf), {
+    find(name, from) {
+      const places = [...included, folder, ...foldersAbove(from.path)];
+      const found =
+        places.map((place) => join(place, name)).find(exists) ??
+        listed.find((path) => path.endsWith(sep + normalize(name)));
+      return found === undefined ? null : sourceOf(found);
+    },
+    missing: (name, from) =>
+      invalid(
+        `${from.path} imports ${name}, which was not found`,
+        `Imports are searched for in ${[...included, folder].join(", ")}, in the folder of the importing file, and in ` +
+          "its parent folders. Name other folders with protos: { files: [...], importPaths: [...] }.",
+      ),
+    attempt,
+  });
 }
 
 /** Returns true if every U+FFFD of a .proto file is in a comment. */
@@ -52,11 +60,15 @@ export function isOnlyInProtoComments(text: string): boolean {
   return !text.replace(stringOrComment, "$1").includes("\ufffd");
 }
 
-function attempt<T>(what: string, act: () => T): T {
+function attempt<T>(file: Source | null, act: () => T): T {
   try {
     return act();
   } catch (error) {
     if (error instanceof LoadswarmError) throw error;
+    const what =
+      file === null
+        ? "the types in the plan's .proto files cannot be resolved"
+        : `${file.path} is not a valid .proto file`;
     const reason = error instanceof Error ? error.message : String(error);
     throw invalid(`${what}: ${reason}`, "Correct the file, or list a different one under protos.", error);
   }
@@ -66,30 +78,10 @@ function invalid(message: string, hint: string, cause?: unknown): LoadswarmError
   return new LoadswarmError("PLAN_INVALID", message, hint, cause);
 }
 
-/** Adds one of Google's well-known .proto files, which every protobuf compiler bundles. Throws for any other name. */
-function addBundled(root: Root, name: string, from: string, folder: string): void {
-  const protobuf = require("protobufjs") as typeof import("protobufjs");
-  const common = name.startsWith("google/protobuf/") ? protobuf.common.get(name) : null;
-  const json = common ?? lessCommon(name);
-  if (json === null)
-    throw invalid(
-      `${from} imports ${name}, which was not found`,
-      `Imports are searched for in ${folder}, in the folder of the importing file, and in its parent folders.`,
-    );
-  root.addJSON(json.nested!);
-}
-
-function lessCommon(name: string): { nested?: Record<string, never> } | null {
-  if (!/^google\/protobuf\/\w+\.proto$/.test(name)) return null;
-  try {
-    return require(`protobufjs/${name.replace(/proto$/, "json")}`);
-  } catch {
-    return null;
-  }
-}
-
-function find(imported: string, from: string, folder: string, files: Files): string | null {
-  const places = [folder];
-  for (let place = dirname(from); places.at(-1) !== place; place = dirname(place)) places.push(place);
-  return places.map((place) => join(place, imported)).find((file) => files.find(file) !== null) ?? null;
+/** A built-in file has a relative path, and so it has no folder. */
+function foldersAbove(path: string): string[] {
+  const folders: string[] = [];
+  if (resolve(path) !== path) return folders;
+  for (let place = dirname(path); folders.at(-1) !== place; place = dirname(place)) folders.push(place);
+  return folders;
 }

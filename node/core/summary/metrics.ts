@@ -3,7 +3,7 @@
 import { PHASES } from "../../metrics/results.ts";
 import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
-import { WS_METRICS } from "../../plan/syntax/thresholds.ts";
+import { GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, RequestStep } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -26,6 +26,7 @@ const BUILT_IN_TRENDS = [
 const K6_METRICS = [
   "http_reqs",
   "http_req_failed",
+  "grpc_req_duration",
   "iterations",
   "dropped_iterations",
   "checks",
@@ -34,7 +35,13 @@ const K6_METRICS = [
 ];
 
 /** These metrics are declared for every script, and like k6 the summary lists them only if they have data. */
-const LISTED_WITH_DATA = new Set([...K6_METRICS, GROUP_DURATION, "vus", ...Object.keys(WS_METRICS), "ws_ping"]);
+const LISTED_WITH_DATA = new Set([
+  ...K6_METRICS,
+  GROUP_DURATION,
+  "vus",
+  ...Object.keys({ ...WS_METRICS, ...GRPC_METRICS }),
+  "ws_ping",
+]);
 
 /** These stand for a metric without data. A gauge has no such value. */
 const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {

@@ -152,12 +152,19 @@ export class Readings {
   read(metric: string, tags: Tags = {}): Reading | null {
     const presented = REQUEST_METRICS.get(metric);
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
-    return this.#once(metric, this.requests.select(tags), (selected) => {
+    return this.#once(metric, this.requests.select(this.#withCode(metric, tags)), (selected) => {
       const found = ofProtocols(metric, selected);
       const reading = presented(found);
       const isMade = found.some(({ count, unanswered }) => count + unanswered > 0);
       return reading.type === "counter" && reading.sum === 0 && !isMade ? null : reading;
     });
+  }
+
+  /** In a script, as in k6, the `status` of a gRPC call is its code. */
+  #withCode(metric: string, tags: Tags): Tags {
+    const { status, ...others } = tags;
+    if (metric !== "grpc_req_duration" || status === undefined) return tags;
+    return this.requests.select({}).some(isCallOfScript) ? { ...others, grpc_status: status } : tags;
   }
 
   #once<S extends readonly SeriesKey[]>(metric: string, selected: S, read: (all: S) => Reading | null): Reading | null {
@@ -173,8 +180,14 @@ export class Readings {
 
 /** gRPC calls and messages count as ordinary requests, but a metric that protocols claim counts only theirs. */
 function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
+  // As in k6, the HTTP metrics of a script leave out its gRPC calls.
+  if (metric.startsWith("http_") && series.some(isCallOfScript)) series = series.filter((one) => !isCallOfScript(one));
   const protocols: string[] = protocolsFor(metric);
   return protocols.length === 0 ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
+}
+
+function isCallOfScript(series: RequestSeries[number]): boolean {
+  return tagOf(series, "grpc_status") !== "";
 }
 
 function builtInType(metric: string): Reading["type"] | undefined {

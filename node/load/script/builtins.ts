@@ -36,6 +36,7 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
   "k6/http": httpModule,
   "k6/metrics": metricsModule,
+  "k6/net/grpc": (vu) => (require("./grpc/module.ts") as typeof import("./grpc/module.ts")).grpcModule(vu),
   "k6/secrets": secretsModule,
   "k6/timers": timersModule,
   "k6/websockets": (vu) => (require("./ws/websockets.ts") as typeof import("./ws/websockets.ts")).websocketsModule(vu),

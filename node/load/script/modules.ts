@@ -15,6 +15,7 @@ const NAMES = [
   "k6/html",
   "k6/http",
   "k6/metrics",
+  "k6/net/grpc",
   "k6/secrets",
   "k6/timers",
   "k6/websockets",

@@ -4,10 +4,10 @@
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
 import { HOSTS, PROXY, TLS } from "../schema/connection.ts";
-import { readDescriptor } from "../schema/descriptor.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
+import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import {
   type Schema,
@@ -40,18 +40,6 @@ const TARGET = leaf(
     "HTTP target may have a base path, such as http://127.0.0.1:8080/api.",
 );
 const TARGETS = list("A list of origins. Relative URLs resolve against the first.", TARGET, 1, LIMITS.targets);
-
-const PROTO = leaf(
-  readText(1_000),
-  { type: "string", minLength: 1 },
-  "The path of a .proto file, relative to the plan.",
-);
-const PROTO_PATHS = list("The paths of .proto files, relative to the plan.", PROTO, 1, LIMITS.protos);
-const DESCRIPTOR = leaf(
-  readDescriptor,
-  { type: "object", required: ["nested"] },
-  "The types from the .proto files, as `loadswarm publish` embeds them in the plan.",
-);
 
 const EXPRESSION = leaf(readText(200), { type: "string" }, "An expression in k6's syntax, such as `p(95)<200`.");
 const ABORTING = struct(
@@ -160,14 +148,7 @@ const KEYS = {
       { max: 100 },
     ),
   ),
-  protos: optional(
-    choice(
-      "The .proto files that define the plan's gRPC methods. Imports are resolved next to these files and next to " +
-        "the plan.",
-      [PROTO, PROTO_PATHS, DESCRIPTOR],
-      (input) => (Array.isArray(input) ? PROTO_PATHS : isMap(input) ? DESCRIPTOR : PROTO),
-    ),
-  ),
+  protos: optional(PROTOS),
   tls: optional(TLS),
   proxy: optional(PROXY),
   hosts: optional(HOSTS),

@@ -5,7 +5,7 @@ import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
-import { Protos } from "../schema/protos.ts";
+import { embeddedIn, Protos } from "../schema/protos.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isForever } from "../syntax/forever.ts";
@@ -15,7 +15,7 @@ import { writtenSteps } from "../syntax/step-tree.ts";
 import type { Selector } from "../syntax/thresholds.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
-import type { DataTable, Descriptor, OnMinority, Plan, Scenario } from "../types.ts";
+import type { DataTable, OnMinority, Plan, Scenario } from "../types.ts";
 import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
@@ -99,9 +99,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios,
     data,
-    ...(document["protos"] === undefined
-      ? {}
-      : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
+    ...(document["protos"] === undefined ? {} : { protos: embeddedIn(document["protos"]) ?? { nested: {} } }),
     thresholds,
     ...settings,
     ...phases,
@@ -171,8 +169,8 @@ function readProtos(written: unknown, problems: Problem[], isValid: (path: Path)
   let protos: Protos | null | undefined;
   return () => {
     if (protos !== undefined) return protos;
-    const isKnown = written === undefined || (isMap(written) && isValid(["protos"]));
-    const read = isKnown ? Protos.read((written ?? { nested: {} }) as unknown as Descriptor) : null;
+    const embedded = isValid(["protos"]) ? embeddedIn(written) : null;
+    const read = embedded === null ? null : Protos.read(embedded);
     if (read?.ok === false) problems.push({ path: ["protos"], message: read.message });
     return (protos = read?.ok === true ? read.value : null);
   };

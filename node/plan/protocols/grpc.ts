@@ -2,22 +2,30 @@
 
 import { captures } from "../schema/capture.ts";
 import { CHECKS } from "../schema/expect.ts";
-import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../schema/grpc-codes.ts";
+import { GRPC_CODES, type GrpcCode, numberOfCode, RECEIVED, statusOfCode, timeoutText } from "../schema/grpc-codes.ts";
 import { AUTH, USES_DEFAULTS } from "../schema/parameters.ts";
 import { BODY_FILE, BYTES } from "../schema/payload.ts";
-import type { MessageType } from "../schema/proto-json.ts";
 import type { Selection } from "../schema/proto-path.ts";
-import { CALLED, methodCalled } from "../schema/protos.ts";
-import { COMMON_KEYS, headers, nameOfStep, readHeaderName, readTemplatesWithin } from "../schema/step.ts";
+import { CALLED, methodCalled, type Rpc } from "../schema/protos.ts";
+import { COMMON_KEYS, headers, nameOfStep, readHeaderName, readTemplatesWithin, template } from "../schema/step.ts";
 import type { Path } from "../syntax/diagnostics.ts";
 import { jsonPathText, parseJsonPath } from "../syntax/json-path.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, atMostOne, choice, leaf, list, optional, readMatch, struct } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { jsonTemplate } from "../syntax/template.ts";
+import { GRPC_METRICS } from "../syntax/thresholds.ts";
 import { HTTP_SCHEMES } from "../syntax/url.ts";
 import type { Capture, Check, GrpcStep, Matcher, Scalar } from "../types.ts";
 import { type ExpectOptions, capturesOf, checksOf } from "./checks.ts";
+import {
+  type CallSettings,
+  MESSAGE_COUNT,
+  STREAM,
+  type StreamOptions,
+  streamProblems,
+  streamSettingsOf,
+} from "./grpc-stream.ts";
 import { headersOf, urlOf } from "./http.ts";
 import { payloadOf } from "./payload.ts";
 import {
@@ -50,8 +58,18 @@ const status: Schema = choice(
   (input) => (Array.isArray(input) ? codes : code),
 );
 
+const MESSAGE = leaf(readTemplatesWithin, { type: "object" }, "A message in ProtoJSON. Its strings are templates.");
+const COMPRESSION = leaf(
+  readMatch(/^(?:gzip|deflate)$/, "gzip or deflate"),
+  { enum: ["gzip", "deflate"] },
+  "Compresses the request messages with `gzip` or `deflate`. Compressed responses are read in any case.",
+);
+/** A plan could not hold many more messages. `stream.repeat` sends a list again. */
+const MAX_MESSAGES = 10_000;
+const NEW_VARIABLES = "a variable in a list, a map key or an Any of a gRPC message";
+
 const CALL = struct(
-  "A unary gRPC call. It always uses HTTP/2 and the built-in client.",
+  "A gRPC call. It always uses HTTP/2 and the built-in client.",
   {
     grpc: leaf(
       readMatch(CALLED, "package.Service/Method, optionally preceded by the origin of a target"),
@@ -69,6 +87,12 @@ const CALL = struct(
           "is not sent and fails with an error of kind `other`. Default: an empty message.",
       ),
     ),
+    messages: optional(list("The messages of a method that takes a stream, in order.", MESSAGE, 0, MAX_MESSAGES)),
+    stream: optional(STREAM),
+    compression: optional(COMPRESSION),
+    authority: optional(
+      template("The `:authority` of the call, which is also the name in the TLS handshake. Default: the target.", 300),
+    ),
     body: optional(choice("The message in the binary format of protobuf, instead of `message`.", [BYTES], () => BYTES)),
     bodyFile: optional(BODY_FILE),
     auth: optional(AUTH),
@@ -77,6 +101,7 @@ const CALL = struct(
     expect: optional(
       struct("Checks on the response. Each entry is counted as a separate check.", {
         status: optional(status),
+        messages: optional(MESSAGE_COUNT),
         json: CHECKS.json,
         headers: CHECKS.headers,
         maxDuration: CHECKS.maxDuration,
@@ -86,20 +111,22 @@ const CALL = struct(
     capture: optional(captures(["json", "header", "regex"])),
     ...COMMON_KEYS,
   },
-  atMostOne(["message", "body", "bodyFile"]),
+  atMostOne(["message", "messages", "body", "bodyFile"]),
 );
 
-type CallOptions = {
+type CallOptions = StreamOptions & {
+  readonly authority?: string;
+  readonly compression?: CallSettings["compression"];
   readonly auth?: unknown;
   readonly grpc: string;
   readonly message?: unknown;
   readonly metadata?: Readonly<Record<string, string | number | boolean>>;
-  readonly expect?: Omit<ExpectOptions, "status" | "body"> & { readonly status?: GrpcCode | readonly GrpcCode[] };
+  readonly expect?: Omit<ExpectOptions, "status" | "body"> & {
+    readonly status?: GrpcCode | readonly GrpcCode[];
+    readonly messages?: unknown;
+  };
   readonly capture?: unknown;
 };
-
-/** The value of a `grpc-timeout` header may have at most eight digits. */
-const MAX_TIMEOUT = 99_999_999;
 
 export const GRPC: ProtocolDefinition<GrpcStep> = {
   keys: ["grpc"],
@@ -111,26 +138,39 @@ export const GRPC: ProtocolDefinition<GrpcStep> = {
   hasStatus: true,
   schema: CALL,
   defaultName: (step) => [methodCalled(step["grpc"] as string)],
-  templates: (step) => [...templatesAt(step, ["message", "body", "auth"]), ...templatesOfEntries(step, "metadata")],
+  templates: (step) => [
+    ...templatesAt(step, ["message", "messages", "body", "auth", "authority"]),
+    ...templatesOfEntries(step, "metadata"),
+  ],
+  records: () => GRPC_METRICS,
   normalise: (step, common, path, context) => call(step as unknown as CallOptions, common, path, context),
 };
 
 function call(step: CallOptions, common: CommonFields, path: Path, context: StepContext): GrpcStep {
   const { targets, problems } = context;
   const method = methodCalled(step.grpc);
-  const message = step.message ?? {};
-  const { request: type, response } = typesOf(method, path, context) ?? {};
-  const select: Select = (jsonPath, at) => {
-    const segments = parseJsonPath(jsonPath);
-    const selection = segments === null ? undefined : response?.select(segments);
-    if (selection?.ok === false)
-      context.warnings.push({ path: [...path, ...at], atKey: true, message: selection.message });
-    return selection?.ok === true ? selection.value : null;
-  };
+  const rpc = rpcFor(method, path, context);
+  const select = selectorOf(rpc, path, context);
   const bytes = payloadOf(step, "body");
-  const error = type?.errorOf(message) ?? null;
-  if (error !== null)
-    problems.push({ path: [...path, "message"], message: `is not a valid message for ${method}: ${error}` });
+  const written = step.messages ?? [step.message ?? {}];
+  for (const [i, message] of written.entries()) {
+    const error = rpc?.request.errorOf(message) ?? null;
+    const at = step.messages === undefined ? ["message"] : ["messages", i];
+    if (error !== null)
+      problems.push({ path: [...path, ...at], message: `is not a valid message for ${method}: ${error}` });
+  }
+  problems.push(...streamProblems(step, rpc, common.timeoutMs, path));
+  const templates = written.map((message) => rpc?.request.templateOf(message) ?? jsonTemplate(message));
+  const body = step.messages === undefined ? templates[0]! : `[${templates.join(",")}]`;
+  const { compression, authority } = step;
+  const isStream = rpc === null ? context.protos()?.isReflected(method) : rpc.requestStream || rpc.responseStream;
+  const newSyntax = [
+    ...(isStream === true && rpc !== null ? ["gRPC streams"] : []),
+    ...(compression === undefined ? [] : ["gRPC compression"]),
+    ...(authority === undefined ? [] : ["a gRPC authority"]),
+    ...(written.some((each) => rpc?.request.needsNewVariables(each)) ? [NEW_VARIABLES] : []),
+  ];
+  const settings: CallSettings = { ...streamSettingsOf(step), ...(compression === undefined ? {} : { compression }) };
   return {
     ...common,
     protocol: "grpc",
@@ -140,14 +180,36 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
       "content-type": "application/grpc",
       te: "trailers",
       "grpc-timeout": timeoutText(common.timeoutMs),
+      ...(compression === undefined ? {} : { "grpc-encoding": compression, "grpc-accept-encoding": "gzip,deflate" }),
       ...headersOf({ headers: step.metadata ?? {}, auth: step.auth }, path, problems, "metadata"),
+      ...(authority === undefined ? {} : { host: authority }),
     },
-    body: bytes.payload === undefined ? (type?.templateOf(message) ?? jsonTemplate(message)) : null,
+    body: bytes.payload === undefined ? body : null,
     ...bytes,
     bodyFormat: "json",
     grpc: method,
     checks: callChecksOf(common.name, step.expect ?? {}).map((check) => decodedCheck(check, select)),
     captures: capturesOf(step.capture).map((capture) => decodedCapture(capture, select)),
+    ...(Object.keys(settings).length === 0 ? {} : { message: { awaitsReply: true, settings } }),
+    ...(isStream === true ? { records: GRPC_METRICS } : {}),
+    ...(newSyntax.length === 0 ? {} : { newSyntax }),
+  };
+}
+
+/** The response of a method that streams is the list of its messages, so a path begins with an index. */
+function selectorOf(rpc: Rpc | null, path: Path, { warnings }: StepContext): Select {
+  return (jsonPath, at) => {
+    const segments = parseJsonPath(jsonPath);
+    if (segments === null || rpc === null) return null;
+    const index = rpc.responseStream ? segments.slice(0, 1) : [];
+    if (rpc.responseStream && (index.length === 0 || index[0] === "length")) return null;
+    const selection =
+      typeof index[0] === "string"
+        ? bad(`can never find a value, because the response is a list of messages; select one, as in $[0].${index[0]}`)
+        : rpc.response.select(segments.slice(index.length));
+    if (selection.ok) return { ...selection.value, path: [...index, ...selection.value.path] };
+    warnings.push({ path: [...path, ...at], atKey: true, message: selection.message });
+    return null;
   };
 }
 
@@ -193,25 +255,24 @@ function decodedCapture(capture: Capture, select: Select): Capture {
   return selection === null ? capture : { ...capture, source: { kind: "json", path: jsonPathText(selection.path) } };
 }
 
-/** Returns the message types of a gRPC method, or null if they are unknown. */
-function typesOf(
-  method: string,
-  path: Path,
-  { protos, problems }: StepContext,
-): Record<"request" | "response", MessageType> | null {
-  const rpc = protos()?.find(method);
+/** Returns a gRPC method, or null if its types are unknown or are to be asked from the target. */
+function rpcFor(method: string, path: Path, { protos, problems }: StepContext): Rpc | null {
+  const rpc = protos()?.isReflected(method) === true ? undefined : protos()?.find(method);
   if (rpc === undefined) return null;
   if (rpc.ok) return rpc.value;
   problems.push({ path: [...path, "grpc"], message: rpc.message });
   return null;
 }
 
-function timeoutText(timeoutMs: number): string {
-  return timeoutMs <= MAX_TIMEOUT ? `${Math.ceil(timeoutMs)}m` : `${Math.ceil(timeoutMs / 1000)}S`;
-}
-
-function callChecksOf(step: string, { status, ...others }: NonNullable<CallOptions["expect"]>): Check[] {
-  const checks = checksOf(step, others);
+function callChecksOf(step: string, { status, messages, ...others }: NonNullable<CallOptions["expect"]>): Check[] {
+  const counted = messages === undefined ? [] : checksOf(step, { headers: { [RECEIVED]: messages as number } });
+  const checks = [
+    ...counted.map((check) => ({
+      ...check,
+      name: check.name.replace(`header ${RECEIVED}`, "message count").replace(/"(\d+)"$/, "$1"),
+    })),
+    ...checksOf(step, others),
+  ];
   if (status === undefined) return checks;
   const codes = [...new Set([status].flat())];
   const anyOf = [...new Set(codes.map((code) => statusOfCode(numberOfCode(code))))];

@@ -78,7 +78,8 @@ export function readDescriptor(input: unknown): Read<unknown> {
     }
     return null;
   };
-  const { nested, others = [] } = input as Values;
+  const { nested, others = [], reflect = true } = input as Values;
+  if (reflect !== true) return bad('may have "reflect" only as true');
   if (!Array.isArray(others) || others.length > LIMITS.protos || !others.every(isText))
     return bad('must have a short list of method names in "others"');
   const error = errorIn(nested, "");

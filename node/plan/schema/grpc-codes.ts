@@ -1,4 +1,5 @@
-// Lists the gRPC status codes and the HTTP status that each one is counted as (google/rpc/code.proto).
+// Lists the gRPC status codes and the HTTP status that each one is counted as (google/rpc/code.proto), and the
+// headers that plans and the load engine must agree on.
 
 /** The index of an entry is its numeric gRPC code. */
 export const GRPC_CODES = [
@@ -32,4 +33,14 @@ export function numberOfCode(code: GrpcCode): number {
 /** Returns the HTTP status for a gRPC code. A code that gRPC does not define counts as UNKNOWN. */
 export function statusOfCode(code: number): number {
   return GRPC_CODES[code]?.[1] ?? UNKNOWN_STATUS;
+}
+
+/** Checks read the number of messages that a stream has received as if it were a header of this name. */
+export const RECEIVED = ":messages";
+
+/** The value of a `grpc-timeout` header may have at most eight digits. */
+const MAX_TIMEOUT = 99_999_999;
+
+export function timeoutText(timeoutMs: number): string {
+  return timeoutMs <= MAX_TIMEOUT ? `${Math.ceil(timeoutMs)}m` : `${Math.ceil(timeoutMs / 1000)}S`;
 }

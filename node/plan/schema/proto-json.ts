@@ -3,14 +3,16 @@
 
 import { createRequire } from "node:module";
 import type { Field, Type } from "protobufjs";
+import { ANY, typeOfUrl, withOpaqueTypes } from "../protobuf/any.ts";
+import { coerced, fieldNamed, mapValues, WRITTEN_AS_STRING } from "../protobuf/coerce.ts";
 import type { Read } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
-import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder } from "../syntax/template.ts";
+import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder, stringsIn } from "../syntax/template.ts";
 import { type Selection, select } from "./proto-path.ts";
 
 const require = createRequire(import.meta.url);
-const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("protobufjs/ext/protojson.js");
+let loaded: ReturnType<typeof protojson> | undefined;
 
 /**
  * The maximum number of values in a decoded response, which bounds the decoding time. A short message can expand to
@@ -19,9 +21,8 @@ const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("p
 const MAX_VALUES = 100_000;
 /** A 32-bit float always has 6 significant digits, and 9 digits always distinguish it from its neighbours. */
 const FLOAT_DIGITS = { min: 6, max: 9 } as const;
-/** Matches the message types that ProtoJSON accepts as a string. */
-const WRITTEN_AS_STRING =
-  /^\.google\.protobuf\.(?:Timestamp|Duration|FieldMask|(?:U?Int\d+|Float|Double|String|Bytes)?Value)$/;
+/** Matches the well-known types in which any text is valid. */
+const TAKES_TEXT = /\.(?:Struct|(?:List|String)?Value)$/;
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -31,16 +32,22 @@ export interface MessageType {
   prepare(): void;
   /** @throws Error if the JSON is not a valid message of this type */
   encode(json: string): Uint8Array;
+  /** Like `encode`, for JSON that has been parsed. */
+  encodeValue(message: unknown): Uint8Array;
   /**
    * Returns the message as JSON, including default values except in fields that track presence. Returns null if the
    * message has too many values.
    * @throws Error if the bytes are not a valid message of this type
    */
   decode(bytes: Uint8Array): string | null;
+  /** Returns the message as a script of k6 sees it, in which a nested message that is not set is null. */
+  decodeValue(bytes: Uint8Array): unknown;
   /** Returns the JSON template of a message whose strings may contain `{{ variables }}`. */
   templateOf(message: unknown): string;
   /** Returns true if a variable stands in place of a nested message that ProtoJSON does not write as a string. */
   hasVariableMessage(message: unknown): boolean;
+  /** Returns true if a variable stands where the first release refuses one. */
+  needsNewVariables(message: unknown): boolean;
   /** Returns why a message from a plan does not fit this type, or null if it fits. */
   errorOf(message: unknown): string | null;
   /** Finds the value that a JSON path selects in a decoded message, or says why there can be none. */
@@ -48,25 +55,34 @@ export interface MessageType {
 }
 
 export function messageType(type: Type): MessageType {
-  const { fromJson, toJson } = protojson();
+  const fromJson = (message: unknown) => protojson().fromJson(type, message);
   return {
-    prepare: () => prepare(type),
-    select: (path) => select(type, path),
-    encode: (json) => type.encode(fromJson(type, JSON.parse(json))).finish(),
-    decode(bytes) {
-      const values = { left: MAX_VALUES };
-      const whole = withDefaults(type, toJson(type, type.decode(bytes)), values);
-      return values.left < 0 ? null : JSON.stringify(whole);
+    prepare() {
+      protojson();
+      prepare(type);
     },
+    select: (path) => select(type, path),
+    encode: (json) => encode(type, JSON.parse(json)),
+    encodeValue: (message) => encode(type, message),
+    decode(bytes) {
+      const whole = decodeValue(type, bytes, false);
+      return whole === undefined ? null : JSON.stringify(whole);
+    },
+    decodeValue: (bytes) => decodeValue(type, bytes, true),
     templateOf: (message) => jsonTemplate(mapStrings(type, message, unquoted)),
     hasVariableMessage(message) {
       let isFound = false;
       mapStrings(type, message, (field, text) => (isFound ||= field.type !== "bool" && unquoted(field, text) !== text));
       return isFound;
     },
+    needsNewVariables(message) {
+      const notes = { isNew: false };
+      sampleMessage(type, message, notes);
+      return notes.isNew;
+    },
     errorOf(message) {
       try {
-        fromJson(type, mapStrings(type, message, sampleOf));
+        fromJson(sampleMessage(type, message, { isNew: false }));
         return null;
       } catch (error) {
         // protobufjs puts a dot in front of type names, which is removed here.
@@ -74,6 +90,30 @@ export function messageType(type: Type): MessageType {
       }
     },
   };
+}
+
+function encode(type: Type, message: unknown): Uint8Array {
+  const { fromJson } = (loaded ??= protojson());
+  try {
+    return type.encode(fromJson(type, message)).finish();
+  } catch {
+    // Few messages need this, so the others are spared the copy.
+    return type.encode(fromJson(type, coerced(type, message))).finish();
+  }
+}
+
+function decodeValue(type: Type, bytes: Uint8Array, showsUnset: boolean): unknown {
+  const { toJson } = (loaded ??= protojson());
+  const message = type.decode(bytes);
+  let json: unknown;
+  try {
+    json = toJson(type, message);
+  } catch {
+    json = withOpaqueTypes(type.root, () => toJson(type, message));
+  }
+  const values = { left: showsUnset ? Number.POSITIVE_INFINITY : MAX_VALUES, showsUnset };
+  const whole = withDefaults(type, json, values);
+  return values.left < 0 ? undefined : whole;
 }
 
 function prepare(type: Type, known = new Set<Type>()): void {
@@ -84,25 +124,75 @@ function prepare(type: Type, known = new Set<Type>()): void {
 }
 
 function isMessage(type: Field["resolvedType"]): type is Type {
-  return type instanceof protobuf().Type;
+  return type !== null && "fieldsArray" in type;
 }
 
 /** Returns a copy of a message in which `change` has been applied to every string, given the string's field. */
 function mapStrings(type: Type, message: unknown, change: (field: Field, text: string) => unknown): unknown {
   if (!isMap(message)) return message;
   return mapValues(message, (written, name) => {
-    const field = type.fieldsArray.find((each) => [each.name, each.protoName, each.jsonName].includes(name));
+    const field = fieldNamed(type, name);
     if (field === undefined) return written;
     const changeOne = (value: unknown): unknown => {
       if (typeof value === "string") return change(field, value);
       return isMessage(field.resolvedType) ? mapStrings(field.resolvedType, value, change) : value;
     };
-    // A value with `| json` may stand for a whole list or map, and null is valid in place of either.
-    if (change === sampleOf && typeof written === "string" && lastFilterOf(lonePlaceholder(written)) === "json")
-      return null;
     if (Array.isArray(written)) return written.map(changeOne);
     return field.map && isMap(written) ? mapValues(written, changeOne) : changeOne(written);
   });
+}
+
+interface Notes {
+  isNew: boolean;
+}
+
+/** Returns a copy of a message in which no variable is left that would keep the rest of it from being validated. */
+function sampleMessage(type: Type, message: unknown, notes: Notes): unknown {
+  if (!isMap(message)) return message;
+  if (type.fullName === ANY) return sampleAny(type, message, notes);
+  return mapValues(message, (written, name) => {
+    const field = fieldNamed(type, name);
+    return field === undefined ? written : sampleField(field, written, notes);
+  });
+}
+
+function sampleAny(type: Type, message: Values, notes: Notes): unknown {
+  const actual = typeOfUrl(type.root, message["@type"]);
+  const hasVariables = stringsIn(message).some((text) => text.includes("{{"));
+  let sample: unknown = message;
+  if (actual === null) sample = String(message["@type"]).includes("{{") ? {} : message;
+  else if (!actual.fullName.startsWith(".google.protobuf.")) sample = sampleMessage(actual, message, notes);
+  else if (hasVariables && !TAKES_TEXT.test(actual.fullName)) sample = {};
+  notes.isNew ||= JSON.stringify(sample) !== JSON.stringify(message);
+  return sample;
+}
+
+function sampleField(field: Field, written: unknown, notes: Notes): unknown {
+  const { resolvedType } = field;
+  const sampleOne = (value: unknown): unknown => {
+    if (typeof value === "string") return sampleOf(field, value);
+    return isMessage(resolvedType) ? sampleMessage(resolvedType, value, notes) : value;
+  };
+  // A variable may stand for a whole list or map, and null is valid in place of either.
+  const whole = typeof written === "string" ? lonePlaceholder(written) : null;
+  if (lastFilterOf(whole) === "json") return null;
+  if (whole !== null && (field.repeated || field.map)) {
+    notes.isNew ||= !isMessage(resolvedType);
+    return null;
+  }
+  const isKept = (value: unknown, key = ""): boolean => {
+    const hasNoSample = typeof value === "string" && sampleOne(value) === null && !isAnyValue(resolvedType);
+    const isLeftOut = hasNoSample || (key.includes("{{") && "keyType" in field && field.keyType !== "string");
+    notes.isNew ||= isLeftOut;
+    return !isLeftOut;
+  };
+  if (Array.isArray(written)) return written.filter((each) => isKept(each)).map(sampleOne);
+  if (!field.map || !isMap(written)) return sampleOne(written);
+  return mapValues(Object.fromEntries(Object.entries(written).filter(([key, each]) => isKept(each, key))), sampleOne);
+}
+
+function isAnyValue(type: Field["resolvedType"]): boolean {
+  return type?.fullName === ".google.protobuf.Value";
 }
 
 /** Replaces a variable with a value that is valid for the field, so that the rest of the message can be validated. */
@@ -124,9 +214,22 @@ function isVariable(text: string): boolean {
   return lonePlaceholder(text) !== null;
 }
 
+interface Defaults {
+  /** This many more values may be added. */
+  left: number;
+  /** If true, a field that tracks presence and is not set is null, unless it belongs to a oneof. */
+  readonly showsUnset: boolean;
+}
+
 /** Adds the fields that have their default value. They are not transmitted, but a check expects to find them. */
-function withDefaults(type: Type, json: unknown, values: { left: number }): unknown {
-  if (!isMap(json) || type.fullName.startsWith(".google.protobuf.")) return json;
+function withDefaults(type: Type, json: unknown, values: Defaults): unknown {
+  if (!isMap(json)) return json;
+  if (type.fullName === ANY) {
+    const actual = typeOfUrl(type.root, json["@type"]);
+    if (actual === null || actual.fullName === ANY) return json;
+    return { "@type": json["@type"], ...(withDefaults(actual, json, values) as object) };
+  }
+  if (type.fullName.startsWith(".google.protobuf.")) return json;
   values.left -= type.fieldsArray.length;
   if (values.left < 0) return json;
   const whole: Record<string, unknown> = {};
@@ -136,11 +239,12 @@ function withDefaults(type: Type, json: unknown, values: { left: number }): unkn
     else if (field.repeated) whole[name] = [];
     else if (field.map) whole[name] = {};
     else if (!field.hasPresence && !isMessage(field.resolvedType)) whole[name] = defaultOf(field);
+    else if (values.showsUnset && field.partOf === null) whole[name] = null;
   }
   return whole;
 }
 
-function valueOf(field: Field, value: unknown, values: { left: number }): unknown {
+function valueOf(field: Field, value: unknown, values: Defaults): unknown {
   const { resolvedType } = field;
   const one = (each: unknown): unknown => {
     if (isMessage(resolvedType)) return withDefaults(resolvedType, each, values);
@@ -164,8 +268,4 @@ function shortest(float: number): number {
     if (Math.fround(shorter) === float) return shorter;
   }
   return float;
-}
-
-function mapValues(values: Values, change: (value: unknown, key: string) => unknown): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, change(value, key)]));
 }

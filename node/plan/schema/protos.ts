@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import type { Method, NamespaceBase, Root } from "protobufjs";
 import { type Read, bad, good } from "../syntax/read-result.ts";
+import { isMap } from "../syntax/schema-kit.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import type { Descriptor } from "../types.ts";
@@ -26,12 +27,25 @@ export function methodCalled(written: string): string {
 export interface Rpc {
   readonly request: MessageType;
   readonly response: MessageType;
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
 }
 
-/** Returns the paths of the .proto files that a canonical document names but does not embed yet. */
-export function protoPaths(document: string): string[] {
-  const { protos } = JSON.parse(document) as { protos?: unknown };
-  return typeof protos === "string" ? [protos] : Array.isArray(protos) ? (protos as string[]) : [];
+export function rpcOf(method: Method): Rpc {
+  return {
+    request: messageType(method.resolvedRequestType!),
+    response: messageType(method.resolvedResponseType!),
+    requestStream: method.requestStream === true,
+    responseStream: method.responseStream === true,
+  };
+}
+
+/** Returns the types in a valid `protos` key, or null if it still names files. */
+export function embeddedIn(written: unknown): Descriptor | null {
+  if (written === undefined) return { nested: {} };
+  if (!isMap(written)) return null;
+  if ("nested" in written) return written as unknown as Descriptor;
+  return "files" in written ? null : { nested: {}, reflect: true };
 }
 
 /** Returns the distinct gRPC methods that a canonical document calls. */
@@ -42,12 +56,8 @@ export function methodsCalled(document: string): string[] {
   return [...new Set(called)];
 }
 
-/** Returns the document with its .proto paths replaced by the descriptor. The caller must parse the result again. */
-export function withProtos(document: string, protos: Descriptor): string {
-  return JSON.stringify({ ...(JSON.parse(document) as object), protos });
-}
-
 export class Protos {
+  readonly #reflects: boolean;
   readonly #root: Root;
   readonly #methods: readonly string[];
   /** The methods that the .proto files define but the plan does not embed. They are used only for suggestions. */
@@ -55,47 +65,44 @@ export class Protos {
   /** Lookups are cached, because many steps may call the same method. */
   readonly #found = new Map<string, Read<Rpc>>();
 
-  private constructor(root: Root, others: readonly string[]) {
+  private constructor(root: Root, others: readonly string[], reflects: boolean) {
+    this.#reflects = reflects;
     this.#root = root;
     this.#methods = methodsOf(root);
     this.#others = others;
   }
 
   /** Builds the types of a descriptor that `readDescriptor` has accepted. */
-  static read({ nested, others = [] }: Descriptor): Read<Protos> {
+  static read({ nested, others = [], reflect }: Descriptor): Read<Protos> {
     try {
       const root = protobuf().Root.fromJSON({ nested: nested as Record<string, never> });
       root.resolveAll();
-      return good(new Protos(root, others));
+      return good(new Protos(root, others, reflect === true));
     } catch (error) {
       return bad(`has types that cannot be resolved: ${error instanceof Error ? error.message : String(error)}`);
     }
+  }
+
+  /** Returns true if the types of a method are to be asked from the target. */
+  isReflected(name: string): boolean {
+    return this.#reflects && !this.#methods.includes(name);
   }
 
   /** Looks up a method by its name in the form `package.Service/Method`. */
   find(name: string): Read<Rpc> {
     const known = this.#found.get(name);
     if (known !== undefined) return known;
-    const found = this.#methods.includes(name) ? this.#read(name) : this.#unknownMethod(name);
+    const found = this.#methods.includes(name) ? good(rpcOf(methodIn(this.#root, name))) : this.#unknownMethod(name);
     this.#found.set(name, found);
     return found;
-  }
-
-  #read(name: string): Read<Rpc> {
-    const method = methodIn(this.#root, name);
-    if (method.requestStream === true || method.responseStream === true) {
-      return bad(`names the streaming method ${name}; only unary methods can be called`);
-    }
-    return good({
-      request: messageType(method.resolvedRequestType!),
-      response: messageType(method.resolvedResponseType!),
-    });
   }
 
   #unknownMethod(name: string): Read<never> {
     const all = [...this.#methods, ...this.#others].slice(0, SUGGESTIONS);
     const help =
-      all.length === 0 ? "list the file that defines it under protos" : `the known methods are ${all.join(", ")}`;
+      all.length === 0
+        ? "list the file that defines it under protos, or set protos: { reflect: true }"
+        : `the known methods are ${all.join(", ")}`;
     return bad(`names the method ${name}, which no .proto file of the plan defines${didYouMean(name, all)}; ${help}`);
   }
 }

@@ -71,6 +71,13 @@ export const SSE_METRICS = {
   sse_time_between_events: "trend",
 } as const;
 
+/** gRPC streams have these metrics of k6, in plans and in scripts. */
+export const GRPC_METRICS = {
+  grpc_streams: "counter",
+  grpc_streams_msgs_sent: "counter",
+  grpc_streams_msgs_received: "counter",
+} as const;
+
 /** Every script has these metrics of k6. */
 export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ["group_duration", "trend"],
@@ -78,6 +85,7 @@ export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ["vus_max", "gauge"],
   ...Object.entries(WS_METRICS),
   ["ws_ping", "trend"],
+  ...Object.entries(GRPC_METRICS),
 ]);
 
 /** A plan with `observe` has these metrics. The CPU is in percent of one core, and the memory in bytes. */
@@ -129,7 +137,7 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
     if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe`);
     if (Object.hasOwn(LEDGER_METRICS, metric))
       return bad(`${metric} is measured only if the plan has a subscribe step`);
-    const [, key] = /^(ws(?!_ping)|sse)_/.exec(metric) ?? [];
+    const [, key] = /^(ws(?!_ping)|sse|grpc(?=_streams))_/.exec(metric) ?? [];
     if (key !== undefined && declared?.keys().some((name) => name.startsWith(`${key}_`)) !== true)
       return bad(`${metric} is measured only if the plan has a step with the key ${key}`);
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);

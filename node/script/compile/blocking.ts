@@ -9,7 +9,13 @@ export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The methods of k6's objects that block. They are known by name alone, whatever their receiver is. */
-export const BLOCKING_METHODS: ReadonlySet<string> = new Set(["clickLink", "submitForm"]);
+export const BLOCKING_METHODS: ReadonlySet<string> = new Set([
+  "clickLink",
+  "connect",
+  "healthCheck",
+  "invoke",
+  "submitForm",
+]);
 
 /** The exports that block if a callback does. Their second argument is that callback, or an object of callbacks. */
 export const CALLING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
@@ -38,6 +44,3 @@ export const PLAIN_METHODS: ReadonlySet<string> = new Set([
   ),
   ..."attr html json text".split(" "),
 ]);
-
-/** The modules of k6 that are planned. Each leaves this list when it enters the table of built-in modules. */
-export const PLANNED_MODULES: readonly string[] = ["k6/net/grpc"];

@@ -9,7 +9,6 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { BUILT_IN_MODULES } from "../../load/script/modules.ts";
-import { PLANNED_MODULES } from "./blocking.ts";
 import type { Download } from "./download.ts";
 import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
 
@@ -82,7 +81,6 @@ export class Imports implements Plugin {
     }
     const refuse = (reason: string): OnResolveResult =>
       problem("PLAN_INVALID", `"${path}" ${reason}`, `A script can import ${BUILT_IN_MODULES.join(", ")}.`);
-    if (PLANNED_MODULES.includes(path)) return refuse("is not supported in scripts yet");
     if (path.startsWith("k6/x/")) return refuse("is an extension of k6, and extensions are not supported");
     if (path.endsWith("/browser")) return refuse("needs a browser, and browser tests are not supported");
     return refuse("is not a supported module");

@@ -55,3 +55,18 @@ describe("a .proto file", () => {
   for (const [name, disk, message] of invalid)
     it(`is rejected if it ${name}`, () => assert.throws(() => read(disk, "a.proto"), { message }));
 });
+
+describe("an import", () => {
+  const main = 'import "money/m.proto"; import "google/api/annotations.proto"; message A { optional M m = 1; }';
+  const disk = { "api/v1/a.proto": main, "third/money/m.proto": "message M {}", third: "", api: "" };
+
+  it("is found in an import path, among the listed files, or among Google's common files", () => {
+    const roots = [
+      readProtos(["v1/a.proto"], "/plans", diskOf(disk), ["third", "api"]),
+      readProtos(["third/money/m.proto", "api/v1/a.proto"], "/plans", diskOf(disk)),
+    ];
+    for (const root of roots) assert.ok(root.lookupType("M") && root.lookupType("google.api.HttpRule"));
+    assert.throws(() => readProtos(["api/v1/a.proto"], "/plans", diskOf(disk)), /imports money\/m\.proto/);
+    assert.throws(() => readProtos(["api/v1/a.proto"], "/plans", diskOf(disk), ["none"]), /none does not exist/);
+  });
+});

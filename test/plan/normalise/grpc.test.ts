@@ -90,7 +90,6 @@ describe("a gRPC call", () => {
       { grpc: "shop.Shop/Fnid" },
       /^\S+\.grpc: .*did you mean shop\.Shop\/Find\?.*the known methods are shop\.Shop\/Find, shop\.Shop\/Watch/,
     ],
-    ["the method is a streaming one", { grpc: "shop.Shop/Watch" }, /\.grpc: .*streaming/],
     ["the method name is malformed", { grpc: "Find" }, /\.grpc: must be package\.Service\/Method/],
     [
       "the origin is not a target of the plan",

@@ -138,7 +138,6 @@ describe("a script's modules", () => {
   for (const [line, code, message] of [
     [`import "k6/browser";`, "PLAN_INVALID", /browser tests are not supported/],
     [`import sql from "k6/x/sql";`, "PLAN_INVALID", /extensions are not supported/],
-    [`import "k6/net/grpc";`, "PLAN_INVALID", /not supported in scripts yet/],
     [`import "k6/htp";`, "PLAN_INVALID", /"k6\/htp" is not a supported module/],
     [`import "node:fs";`, "PLAN_INVALID", /module of Node\.js/],
     [`import "child_process";`, "PLAN_INVALID", /module of Node\.js/],

@@ -1,36 +1,40 @@
-// Makes unary gRPC calls. Each call is a POST over HTTP/2 whose response ends with a gRPC status code (grpc.io,
+// Makes the gRPC calls of plans. Each call is a POST over HTTP/2 whose response ends with a gRPC status code (grpc.io,
 // PROTOCOL-HTTP2).
 
-import type { ErrorKind } from "../../../metrics/results.ts";
-import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../../../plan/schema/grpc-codes.ts";
+import { createRequire } from "node:module";
+import { type CallSettings, misfitOf } from "../../../plan/protocols/grpc-stream.ts";
 import type { MessageType } from "../../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../../plan/schema/protos.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../base/error-details.ts";
-import { type Body, piecesOf, sizeOf } from "../../base/request-body.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/driver.ts";
+import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
+import { type Body, piecesOf, sizeOf, startOf } from "../../base/request-body.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
-import { codeOfError, codeOfHttpStatus } from "./status.ts";
+import { GrpcExchange } from "./exchange.ts";
+import { framed, invalidMessage, jsonOf, onlyMessageOf, PREFIX_BYTES } from "./framing.ts";
+import { PlannedStream } from "./planned-stream.ts";
+import type { ReflectedService } from "./reflected-call.ts";
 
-/** Each gRPC message is prefixed with a one-byte compression flag and a four-byte length. */
-const PREFIX_BYTES = 5;
-/**
- * A response message is decoded only up to this size, which takes a second in the worst case. The official gRPC clients
- * accept 4 MiB, but they do not convert messages to JSON.
- */
-const MAX_DECODED_BYTES = 1024 * 1024;
-const OK = numberOfCode("OK");
+const require = createRequire(import.meta.url);
+
 const NO_BODY = Buffer.alloc(0);
+const NO_SETTINGS: CallSettings = {};
 
-const NO_STATUS = errorDetail("protocol", "malformed response: no grpc-status");
-const NOT_ONE_MESSAGE = errorDetail("protocol", "malformed response: not exactly one uncompressed gRPC message");
-const WRONG_TYPE = errorDetail("protocol", "malformed response: the message does not have the method's response type");
-const TOO_LARGE = errorDetail("too_large", "the gRPC message is too large for checks and captures");
+interface Encoded {
+  readonly body: Body | null;
+  readonly rpc: Rpc;
+  readonly messages: readonly Buffer[];
+  /** This is the HTTP request of a unary call, for as long as it is made from the same `source`. */
+  unary: PreparedRequest | null;
+  source: PreparedRequest | null;
+}
 
 export class GrpcDriver implements Driver {
   /** The HTTP/2 driver is shared, so the gRPC driver does not close it. */
   readonly #http2: Driver;
-  /** Caches the last encoded message of each step, because a step without variables always sends the same one. */
-  readonly #encoded = new WeakMap<object, { readonly body: string | null; readonly bytes: Buffer }>();
+  /** Caches the last encoded messages of each step, because a step without variables always sends the same. */
+  readonly #encoded = new WeakMap<object, Encoded>();
+  /** The services are kept by the `protos` of their plan, so that each run asks the target anew. */
+  readonly #reflected = new WeakMap<object, Map<string, ReflectedService>>();
 
   constructor(http2: Driver) {
     this.#http2 = http2;
@@ -38,174 +42,116 @@ export class GrpcDriver implements Driver {
 
   /** Sends a call. A request body that is text is the message as JSON, and so is a response body that is kept. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const { keepBody, rpc, expectedCodes } = request;
-    if (rpc === undefined) return new Unsent(errorDetail("other", "not sent: the call has no gRPC method"), sink);
-    const { body, step } = request;
-    const bytes = body === null || typeof body === "string" ? this.#encode(body, step, rpc) : withPrefix(body);
-    if ("reason" in bytes) return new Unsent(bytes, sink);
-    const hasOwnPool = request.http?.pool !== undefined;
-    const grpcSink: Sink = {
-      vu: sink.vu,
-      scenarioKey: hasOwnPool ? sink.scenarioKey : undefined,
-      onSettled: (exchange) =>
-        sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null, expectedCodes)),
-      mayBegin: () => sink.mayBegin(),
-      onDeferred: () => sink.onDeferred(),
-    };
-    return this.#http2.send({ ...request, body: bytes, keepBody: true }, grpcSink, nowMs);
+    if (request.rpc !== undefined) return this.#call(request, sink, request.rpc, nowMs);
+    const owner = request.message?.settings?.["reflectedFor"] as object | undefined;
+    if (owner === undefined) return new Unsent(errorDetail("other", "not sent: the call has no gRPC method"), sink);
+    return this.#serviceOf(request, owner).send(request, sink);
   }
 
   close(): void {}
 
-  /** Returns an error if the body, with its variables filled in, is not a valid message of the request type. */
-  #encode(body: string | null, step: object | undefined, rpc: Rpc): Buffer | ErrorDetail {
-    const known = step === undefined ? undefined : this.#encoded.get(step);
-    if (known !== undefined && known.body === body) return known.bytes;
-    try {
-      const message = rpc.request.encode(body ?? "{}");
-      const bytes = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
-      bytes[0] = 0;
-      bytes.writeUInt32BE(message.length, 1);
-      bytes.set(message, PREFIX_BYTES);
-      if (step !== undefined) this.#encoded.set(step, { body, bytes });
-      return bytes;
-    } catch (error) {
-      // The JSON parser quotes its input, and protobufjs puts a dot in front of type names.
-      const flaw =
-        error instanceof SyntaxError ? "not JSON" : withoutValues((error as Error).message.replace(/^\./, ""));
-      return errorDetail("other", `not sent: invalid gRPC message: ${flaw}`);
+  #call(request: PreparedRequest, sink: Sink, rpc: Rpc, nowMs?: number): Call {
+    const isStream = rpc.requestStream || rpc.responseStream;
+    const { body, step } = request;
+    const settings: CallSettings = request.message?.settings ?? NO_SETTINGS;
+    let encoded = step === undefined ? undefined : this.#encoded.get(step);
+    if (encoded === undefined || encoded.body !== body || encoded.rpc !== rpc) {
+      const misfit = settings === NO_SETTINGS ? null : misfitOf(settings, rpc);
+      if (misfit !== null) {
+        const reason = `not sent: ${misfit[0].join(".")} does not apply, because the method ${misfit[1]}`;
+        return new Unsent(errorDetail("other", reason), sink);
+      }
+      // The bytes of a file are not copied.
+      if (typeof body === "object" && body !== null && !isStream && settings.compression === undefined)
+        return this.#sendUnary(unaryOf(request, withPrefix(body)), request, sink, rpc, nowMs);
+      const messages = encode(body, rpc.request, settings);
+      if ("reason" in messages) return new Unsent(messages, sink);
+      encoded = { body, rpc, messages, unary: null, source: null };
+      if (step !== undefined) this.#encoded.set(step, encoded);
     }
+    if (isStream) return new PlannedStream(request, sink, rpc, encoded.messages).stream.start(this.#http2, nowMs);
+    if (encoded.source !== request) encoded.unary = unaryOf((encoded.source = request), encoded.messages[0]!);
+    return this.#sendUnary(encoded.unary!, request, sink, rpc, nowMs);
+  }
+
+  #sendUnary(unary: PreparedRequest, request: PreparedRequest, sink: Sink, rpc: Rpc, nowMs?: number): Call {
+    return this.#http2.send(unary, new UnarySink(request, sink, rpc.response), nowMs);
+  }
+
+  #serviceOf({ origin, path }: PreparedRequest, owner: object): ReflectedService {
+    let services = this.#reflected.get(owner);
+    if (services === undefined) this.#reflected.set(owner, (services = new Map()));
+    const name = path.slice(1, path.lastIndexOf("/"));
+    let service = services.get(`${origin} ${name}`);
+    if (service === undefined) {
+      const { ReflectedService } = require("./reflected-call.ts") as typeof import("./reflected-call.ts");
+      service = new ReflectedService(name, this.#http2, (request, sink, rpc) => this.#call(request, sink, rpc));
+      services.set(`${origin} ${name}`, service);
+    }
+    return service;
   }
 }
 
+/** Returns an error if the body, with its variables filled in, does not hold valid messages of the request type. */
+function encode(body: Body | null, type: MessageType, { isList, compression }: CallSettings): Buffer[] | ErrorDetail {
+  if (typeof body === "object" && body !== null) return [framed(startOf(body), compression)];
+  try {
+    const parsed: unknown = JSON.parse(body ?? "{}");
+    return (isList === true ? (parsed as unknown[]) : [parsed]).map((each) =>
+      framed(type.encodeValue(each), compression),
+    );
+  } catch (error) {
+    return invalidMessage(error);
+  }
+}
+
+function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
+  return { ...request, body, keepBody: true };
+}
+
 /** Frames a message that is already encoded. */
-function withPrefix(message: Body): Body & object {
+function withPrefix(message: Body): Body {
   const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(sizeOf(message), 1);
   return [prefix, ...piecesOf(message)];
 }
 
-/** Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes JSON. */
-class GrpcExchange implements Exchange {
-  status: number;
-  error: ErrorKind | null;
-  body: Buffer = NO_BODY;
-  readonly #http: Exchange;
-  /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
-  #derivedCode: number | null = null;
-  /** This is set if the HTTP response is complete but is not a valid gRPC response. */
-  #errorDetail: ErrorDetail | null = null;
+class UnarySink implements Sink {
+  readonly vu: number | undefined;
+  readonly scenarioKey: string | undefined;
+  readonly #request: PreparedRequest;
+  readonly #sink: Sink;
+  readonly #type: MessageType;
 
-  /** `type` is the type of the response message, or null if the message does not need to be decoded. */
-  constructor(http: Exchange, type: MessageType | null, expectedCodes: readonly number[] | undefined) {
-    this.#http = http;
-    this.status = http.status;
-    this.error = http.error;
-    const code = http.error === null ? this.#readResponse(type) : codeOfError(http.error, http.resetCode);
-    if (code === null) return;
-    this.#derivedCode = numberOfCode(code);
-    // A gRPC client sees only the code, so a timeout or a reset is no failure if the step expects its code.
-    if (expectedCodes?.includes(this.#derivedCode) === true) this.error = null;
-    if (this.error === null) this.status = statusOfCode(this.#derivedCode);
+  constructor(request: PreparedRequest, sink: Sink, type: MessageType) {
+    this.vu = sink.vu;
+    this.scenarioKey = sink.scenarioKey;
+    this.#request = request;
+    this.#sink = sink;
+    this.#type = type;
   }
 
-  /** Reads the status and the message of a complete response. Returns the code to use instead of the server's, if any. */
-  #readResponse(type: MessageType | null): GrpcCode | null {
-    const sent = this.header("grpc-status") ?? "";
-    const code = /^\d{1,9}$/.test(sent) ? Number(sent) : null;
-    if (code !== null && code !== OK) {
-      this.status = statusOfCode(code);
-      return code < GRPC_CODES.length ? null : "UNKNOWN";
-    }
-    if (this.#http.status !== 200) return codeOfHttpStatus(this.#http.status);
-    const read = code === null ? NO_STATUS : decodeMessage(this.#http.body, type);
-    if (Buffer.isBuffer(read)) {
-      this.body = read;
-      return null;
-    }
-    this.#errorDetail = read;
-    this.error = read.kind;
-    return code === null ? "UNKNOWN" : codeOfError(read.kind, undefined);
+  onSettled(http: Exchange): void {
+    const { keepBody, expectedCodes } = this.#request;
+    this.#sink.onSettled(new GrpcExchange(http, expectedCodes, keepBody ? () => this.#jsonOf(http) : withoutBody));
   }
 
-  get startMs(): number {
-    return this.#http.startMs;
+  mayBegin(): boolean {
+    return this.#sink.mayBegin();
   }
 
-  get setup(): Setup | null | undefined {
-    return this.#http.setup;
+  onDeferred(): void {
+    this.#sink.onDeferred();
   }
 
-  get writtenMs(): number {
-    return this.#http.writtenMs;
-  }
-
-  get firstByteMs(): number {
-    return this.#http.firstByteMs;
-  }
-
-  get endMs(): number {
-    return this.#http.endMs;
-  }
-
-  get bytesSent(): number {
-    return this.#http.bytesSent;
-  }
-
-  get bytesReceived(): number {
-    return this.#http.bytesReceived;
-  }
-
-  reason(): string {
-    if (this.#errorDetail !== null) return this.#errorDetail.reason;
-    if (this.#http.error !== null) return this.#http.reason();
-    const [name] = GRPC_CODES[Number(this.header("grpc-status"))] ?? ["UNKNOWN"];
-    const isFromProxy = this.#derivedCode !== null && this.#http.status !== 200;
-    if (isFromProxy) return `${name}: HTTP status ${this.#http.status} instead of a gRPC response`;
-    const message = withoutValues(this.header("grpc-message") ?? "");
-    return message === "" ? name : `${name}: ${message}`;
-  }
-
-  sample(): Buffer {
-    if (this.body.length > 0) return this.body;
-    const message = this.header("grpc-message") ?? "";
-    if (message !== "") return Buffer.from(message);
-    // The body of a gRPC response is binary. Any other body is probably the error page of a proxy.
-    return this.#http.header("content-type")?.startsWith("application/grpc") === true ? NO_BODY : this.#http.sample();
-  }
-
-  /** Returns the initial metadata, followed by the trailing metadata. */
-  headers(): readonly string[] {
-    return this.#http.headers?.() ?? [];
-  }
-
-  /** Returns a value from the initial metadata or, failing that, from the trailing metadata. */
-  header(name: string): string | null {
-    if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
-    const value = this.#http.header(name) ?? this.#http.trailer?.(name) ?? null;
-    return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
+  #jsonOf(http: Exchange): Buffer | ErrorDetail {
+    const message = onlyMessageOf(http);
+    const json = Buffer.isBuffer(message) ? jsonOf(message, this.#type) : message;
+    return typeof json === "string" ? Buffer.from(json) : json;
   }
 }
 
-/** Decodes the single message in a response body to JSON, or returns the error that prevents it. */
-function decodeMessage(body: Buffer, type: MessageType | null): Buffer | ErrorDetail {
-  const isWhole = body.length >= PREFIX_BYTES && body[0] === 0 && body.readUInt32BE(1) === body.length - PREFIX_BYTES;
-  if (!isWhole) return NOT_ONE_MESSAGE;
-  if (type === null) return NO_BODY;
-  if (body.length > MAX_DECODED_BYTES) return TOO_LARGE;
-  try {
-    const json = type.decode(body.subarray(PREFIX_BYTES));
-    return json === null ? TOO_LARGE : Buffer.from(json);
-  } catch {
-    return WRONG_TYPE;
-  }
-}
-
-/** Decodes `grpc-message`, the only metadata value that gRPC percent-encodes. */
-function percentDecoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+function withoutBody(http: Exchange): Buffer | ErrorDetail {
+  const message = onlyMessageOf(http);
+  return Buffer.isBuffer(message) ? NO_BODY : message;
 }

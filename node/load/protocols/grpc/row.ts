@@ -12,9 +12,18 @@ export const ROW: Row<"grpc"> = {
   usesCookies: false,
   compile(step, { scenario, protos }) {
     const expectedCodes = step.checks.find((check) => check.kind === "status")?.grpc;
+    const http = callOptionsOf(scenario.http);
+    const { message } = step;
+    if (protos!.isReflected(step.grpc)) {
+      const settings = { ...message?.settings, reflectedFor: protos };
+      return {
+        settingsOf: () => ({ http, expectedCodes, message: { awaitsReply: true, settings } }),
+        preload: () => void require("./reflected-call.ts"),
+      };
+    }
     const rpc = valid(protos!.find(step.grpc));
     return {
-      settingsOf: () => ({ rpc, http: callOptionsOf(scenario.http), expectedCodes }),
+      settingsOf: () => ({ rpc, http, expectedCodes, ...(message === undefined ? {} : { message }) }),
       preload() {
         rpc.request.prepare();
         rpc.response.prepare();

@@ -1,8 +1,6 @@
 // Tests gRPC calls against the official gRPC server for Python and against misbehaving servers.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import { after, before, describe, it } from "node:test";
 import type { Exchange, PreparedRequest } from "../../../../node/load/base/driver.ts";
@@ -10,15 +8,8 @@ import { GRPC_CODES, numberOfCode } from "../../../../node/plan/schema/grpc-code
 import { Protos } from "../../../../node/plan/schema/protos.ts";
 import { valid } from "../../../../node/plan/syntax/read-result.ts";
 import { descriptorIn } from "../../../support/protos.ts";
+import { skip, startGrpc } from "../../../support/servers/grpc.ts";
 import { clientOf, listen, requestTo } from "../http/h1/servers.ts";
-
-/** The tests use Debian's Python, which has python3-grpcio, even if another Python comes first in the PATH. */
-const PYTHON = "/usr/bin/python3";
-const isMissing = spawnSync(PYTHON, ["-c", "import grpc"]).status !== 0;
-const skip =
-  isMissing && process.env["CI"] === undefined
-    ? "gRPC for Python is not installed (apt-get install python3-grpcio)"
-    : false;
 
 const TEST = `syntax = "proto3"; package test; message Word { string text = 1; int32 number = 2; }
 service Test { rpc Echo (Word) returns (Word); rpc Nothing (Word) returns (Word); }`;
@@ -48,14 +39,10 @@ async function settled(request: PreparedRequest): Promise<Exchange> {
 }
 
 describe("a call to the official gRPC server", { skip }, () => {
-  let server: ChildProcess;
+  let server;
   let origin = "";
-  before(async () => {
-    server = spawn(PYTHON, ["test/support/grpc-server.py"], { stdio: ["pipe", "pipe", "inherit"] });
-    const [line] = await once(server.stdout!, "data");
-    origin = `http://127.0.0.1:${Number(String(line))}`;
-  });
-  after(() => void server.kill());
+  before(async () => ({ origin } = server = await startGrpc()));
+  after(() => server[Symbol.dispose]());
 
   it("returns the message as JSON, with initial and trailing metadata", async () => {
     const response = await settled(callTo(origin, { text: "ä".repeat(40_000), number: "7" }, ["tenant", "me"]));

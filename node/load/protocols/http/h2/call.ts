@@ -1,11 +1,12 @@
 // Holds the state of one in-flight HTTP/2 request and of its stream.
 
 import type { Deadlines } from "../../../base/deadlines.ts";
-import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
+import type { Exchange, Sink } from "../../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "../../../base/error-details.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
+import { type Duplex, type Http2Request, OpenBody } from "./duplex.ts";
 import type { FieldList } from "./headers-reader.ts";
 import { areRegular, type ResponseHeaders } from "./headers.ts";
 import { STREAM_WINDOW_BYTES } from "./limits.ts";
@@ -24,6 +25,10 @@ export interface Carrier {
 
 export class Http2Call extends HttpCall {
   readonly message: Message;
+  readonly duplex: Duplex | null;
+  /** This is the body of a request with `duplex`. */
+  readonly openBody: OpenBody | null;
+  readonly connectsOnly: boolean;
   carrier: Carrier | null = null;
   /** The stream identifier, or 0 before the stream is opened. */
   stream = 0;
@@ -44,13 +49,17 @@ export class Http2Call extends HttpCall {
   #trailers: readonly string[] | null = null;
   #received = 0;
 
-  constructor(request: PreparedRequest, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
+  constructor(request: Http2Request, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
     super(request, sink, deadlines, startMs);
     this.message = message;
+    this.duplex = request.duplex ?? null;
+    this.openBody = this.duplex === null ? null : new OpenBody();
+    this.connectsOnly = request.connectsOnly === true;
   }
 
   /** True once the headers and the whole body have been passed on for writing. */
   get isWritten(): boolean {
+    if (this.openBody !== null) return this.openBody.isEndSent;
     return this.stream !== 0 && this.bodySent === (this.message.body?.length ?? 0);
   }
 
@@ -65,6 +74,11 @@ export class Http2Call extends HttpCall {
 
   statusLine(): string {
     return this.status === 0 ? "" : `HTTP/2.0 ${this.status}`;
+  }
+
+  /** Returns the names and values of the trailers, alternating. */
+  trailers(): readonly string[] {
+    return this.#trailers ?? [];
   }
 
   trailer(name: string): string | null {
@@ -107,6 +121,7 @@ export class Http2Call extends HttpCall {
     const { contentLength } = this.#headers;
     if (contentLength >= 0 && this.#received > contentLength)
       return malformed("the body is longer than content-length");
+    if (this.duplex !== null && this.status === 200) return this.duplex.onBody(this, bytes, from, to);
     return this.acceptBody(bytes, from, to) ? null : this.sizeError;
   }
 

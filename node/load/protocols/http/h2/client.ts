@@ -2,7 +2,7 @@
 // buffer for all reads.
 
 import { Deadlines } from "../../../base/deadlines.ts";
-import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../../base/driver.ts";
+import type { Call, Driver, HttpOptions, Sink } from "../../../base/driver.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { Route } from "../../../base/socket.ts";
@@ -13,6 +13,7 @@ import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
 import { unsendable } from "../unsendable.ts";
 import { Http2Call } from "./call.ts";
+import type { Http2Request } from "./duplex.ts";
 import { Origin } from "./origin.ts";
 
 export class Http2Client implements Driver {
@@ -34,10 +35,10 @@ export class Http2Client implements Driver {
     );
   }
 
-  send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
+  send(request: Http2Request, sink: Sink, nowMs?: number): Call {
     const origin = this.#origins.of(request, sink);
     if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
-    const message = origin.encoder.encode(request);
+    const message = request.duplex === undefined ? origin.encoder.encode(request) : origin.encoder.encodeHead(request);
     if (message === null) return new Unsent(unsendable(request, true), sink);
     const call = new Http2Call(request, message, sink, this.#deadlines, nowMs);
     origin.send(call);

@@ -336,6 +336,10 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   #begin(call: Http2Call): void {
+    if (call.connectsOnly) {
+      if (this.#streams.size === 0) this.idle.onIdle(monotonicMs());
+      return call.succeed(monotonicMs());
+    }
     const stream = this.#streams.add(call);
     if (call.request.keepHeaders !== false) call.peer = this.#peer ??= peerOf(this.#socket, this.#isTls, "HTTP/2.0");
     this.#sender.open(call, stream);
@@ -345,6 +349,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
       this.#resets = call.request.http?.close === "rst";
     }
     if (this.#streams.areUsedUp) this.isRetired = true;
+    call.duplex?.onOpen(call.openBody!);
   }
 
   #remove(call: Http2Call): void {

@@ -76,7 +76,9 @@ export class Origin implements ConnectionOwner, Pool {
 
   move(call: Http2Call, errorDetail: ErrorDetail): void {
     if (call.isSettled) return;
-    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(errorDetail);
+    // What has been written to an open body is not kept, so it cannot be sent again.
+    const isSpent = call.duplex !== null && call.stream !== 0;
+    if (this.#isClosed || isSpent || call.moves >= MAX_MOVES) return call.fail(errorDetail);
     call.move();
     // The next connection may write the request at once, so the blocked time is recorded and `mayBegin` is checked
     // here.

@@ -70,6 +70,14 @@ export class RequestEncoder {
     return message;
   }
 
+  /** Encodes a request whose body follows later, and therefore has no known length. */
+  encodeHead(request: PreparedRequest): Message | null {
+    const common = this.#steps.of(request);
+    if (common === null || !IS_PATH.test(request.path)) return null;
+    const block = Buffer.concat([common.before, blockOf([":path", request.path]), common.after]);
+    return { block, body: null, closes: common.closes };
+  }
+
   #compose(request: PreparedRequest): StepParts | null {
     const { method, headers } = request;
     if (!IS_TOKEN.test(method)) return null;

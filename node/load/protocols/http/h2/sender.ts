@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import { monotonicMs } from "../../../base/clock.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { Http2Call } from "./call.ts";
+import type { OpenBody } from "./duplex.ts";
 import {
   ACK,
   CONTINUATION,
@@ -51,6 +52,7 @@ export class Sender {
   #window = DEFAULT_WINDOW_BYTES;
   #initialWindow = DEFAULT_WINDOW_BYTES;
   #isFirst = true;
+  #isPumping = false;
   readonly #onUpload: () => void;
   /** The requests whose bodies are not fully sent, in round-robin order. */
   readonly #uploads: Http2Call[] = [];
@@ -90,7 +92,7 @@ export class Sender {
     const { block, body } = call.message;
     call.stream = stream;
     call.sendWindow = this.#initialWindow;
-    const end = body === null ? END_STREAM : 0;
+    const end = body === null && call.openBody === null ? END_STREAM : 0;
     if (!this.#isFirst && block.length <= DEFAULT_MAX_FRAME_BYTES) {
       const size = FRAME_HEADER_BYTES + block.length;
       this.#reserve(size);
@@ -103,7 +105,12 @@ export class Sender {
       this.#isFirst = false;
     }
     call.writtenMs = monotonicMs();
-    if (body === null) return;
+    if (call.openBody !== null) call.openBody.wake = () => this.#upload(call);
+    else if (body !== null) this.#upload(call);
+  }
+
+  #upload(call: Http2Call): void {
+    if (call.place < 0) return;
     this.#uploads.push(call);
     this.pump();
   }
@@ -114,7 +121,8 @@ export class Sender {
    */
   pump(): void {
     const uploads = this.#uploads;
-    if (uploads.length === 0) return;
+    if (uploads.length === 0 || this.#isPumping) return;
+    this.#isPumping = true;
     this.#socket.cork();
     // The uploads take turns, one frame each, until none of them can send.
     for (let held = 0; held < uploads.length && !this.#socket.writableNeedDrain;) {
@@ -124,11 +132,19 @@ export class Sender {
         held = 0;
         this.#onUpload();
       }
-      if (call.isWritten) call.writtenMs = monotonicMs();
+      if (call.openBody !== null) this.#continueOpen(call, call.openBody);
+      else if (call.isWritten) call.writtenMs = monotonicMs();
       else uploads.push(call);
     }
+    this.#isPumping = false;
     this.flush();
     this.#socket.uncork();
+  }
+
+  /** An open body leaves the uploads when it has drained, and its next piece brings it back. */
+  #continueOpen(call: Http2Call, body: OpenBody): void {
+    if (call.bodySent < body.length) this.#uploads.push(call);
+    else call.duplex!.onDrain();
   }
 
   /** Stops sending the request's body. */
@@ -187,7 +203,7 @@ export class Sender {
    * Flushes the staged frames after the current read, at the end of the tick if writes are batched, or else at once.
    */
   flushSoon(): void {
-    if (this.isReading || this.#isScheduled) return;
+    if (this.isReading || this.#isScheduled || this.#staged === 0) return;
     if (!this.#batches) return this.flush();
     this.#isScheduled = true;
     process.nextTick(flush, this);
@@ -221,22 +237,19 @@ export class Sender {
 
   /** Sends the next DATA frame of a request body. Returns false if flow control allows none. */
   #sendPiece(call: Http2Call): boolean {
-    const body = call.message.body!;
+    const { openBody } = call;
+    const body = openBody ?? call.message.body!;
     const left = body.length - call.bodySent;
-    const allowed = Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES);
-    if (allowed <= 0) return false;
+    const allowed = Math.max(0, Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES));
+    // The empty frame that ends an open body needs no window.
+    if (allowed === 0 && left > 0) return false;
     const piece = body.subarray(call.bodySent, call.bodySent + allowed);
     const { length } = piece;
+    const isEnd = length === left && (openBody === null || openBody.isEnded);
+    if (openBody !== null) openBody.isEndSent = isEnd;
     const isCopied = length <= COPIED_BYTES;
     this.#reserve(FRAME_HEADER_BYTES + (isCopied ? length : 0));
-    const at = writeFrameHeader(
-      this.#staging,
-      this.#staged,
-      length,
-      DATA,
-      length === left ? END_STREAM : 0,
-      call.stream,
-    );
+    const at = writeFrameHeader(this.#staging, this.#staged, length, DATA, isEnd ? END_STREAM : 0, call.stream);
     this.#staged = at;
     if (isCopied) {
       this.#staging.set(piece, at);

@@ -1,0 +1,49 @@
+// Finds the type that a `google.protobuf.Any` names.
+
+import type { Root, Type } from "protobufjs";
+
+export const ANY = ".google.protobuf.Any";
+
+/** Returns the type of a URL such as `type.googleapis.com/shop.Order`, or null if it is unknown. */
+export function typeOfUrl(root: Root, url: unknown): Type | null {
+  if (typeof url !== "string") return null;
+  try {
+    return root.lookupType(url.slice(url.lastIndexOf("/") + 1));
+  } catch {
+    return null;
+  }
+}
+
+/** Lets the root find the types that it lacks in other roots. ProtoJSON looks the type of an `Any` up in this way. */
+export function borrowTypes(root: Root, others: () => Iterable<Root>): void {
+  const { lookupType } = Object.getPrototypeOf(root) as Root;
+  const has = (each: Root, name: string): boolean => each.lookup(name) !== null;
+  root.lookupType = (path) => {
+    const name = String(path);
+    return lookupType.call(has(root, name) ? root : ([...others()].find((each) => has(each, name)) ?? root), name);
+  };
+}
+
+/** Has the members of a type that ProtoJSON reads, and presents the bytes of a message as its only field. */
+const OPAQUE = {
+  fullName: "",
+  decode: (value: Uint8Array) => ({ value }),
+  fieldsArray: [{ resolve: () => ({ name: "value", jsonName: "value", type: "bytes", hasPresence: true }) }],
+} as unknown as Type;
+
+/** While `convert` runs, an `Any` of an unknown type becomes JSON with its `@type` and its bytes under `value`. */
+export function withOpaqueTypes<T>(root: Root, convert: () => T): T {
+  const { lookupType } = root;
+  root.lookupType = (name) => {
+    try {
+      return lookupType.call(root, name);
+    } catch {
+      return OPAQUE;
+    }
+  };
+  try {
+    return convert();
+  } finally {
+    root.lookupType = lookupType;
+  }
+}

@@ -1,0 +1,52 @@
+// Converts the texts that variables have put into a message, where ProtoJSON wants another kind of value.
+
+import type { Field, Type } from "protobufjs";
+import { ANY, typeOfUrl } from "./any.ts";
+
+/** Matches the message types that ProtoJSON accepts as a string. */
+export const WRITTEN_AS_STRING =
+  /^\.google\.protobuf\.(?:Timestamp|Duration|FieldMask|(?:U?Int\d+|Float|Double|String|Bytes)?Value)$/;
+
+export function fieldNamed(type: Type, name: string): Field | undefined {
+  return type.fieldsArray.find((each) => each.name === name || each.protoName === name || each.jsonName === name);
+}
+
+/** Returns a copy in which a text is read as JSON if it stands for a boolean, an enum number, a list or a message. */
+export function coerced(type: Type, message: unknown): unknown {
+  if (!isObject(message)) return message;
+  const actual = type.fullName === ANY ? typeOfUrl(type.root, message["@type"]) : type;
+  if (actual === null || actual.fullName.startsWith(".google.protobuf.")) return message;
+  return mapValues(message, (written, name) => {
+    const field = fieldNamed(actual, name);
+    if (field === undefined) return written;
+    if (!field.repeated && !field.map) return coercedValue(field, written);
+    const all = parsed(written);
+    if (Array.isArray(all)) return all.map((each) => coercedValue(field, each));
+    return isObject(all) ? mapValues(all, (each) => coercedValue(field, each)) : all;
+  });
+}
+
+function coercedValue({ type, resolvedType }: Field, value: unknown): unknown {
+  if (resolvedType === null) return type === "bool" ? parsed(value) : value;
+  if (!("fieldsArray" in resolvedType)) return parsed(value);
+  return WRITTEN_AS_STRING.test(resolvedType.fullName) ? value : coerced(resolvedType, parsed(value));
+}
+
+function parsed(value: unknown): unknown {
+  try {
+    return typeof value === "string" ? JSON.parse(value) : value;
+  } catch {
+    return value;
+  }
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function mapValues(
+  values: Readonly<Record<string, unknown>>,
+  change: (value: unknown, key: string) => unknown,
+): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, change(value, key)]));
+}

@@ -1,0 +1,83 @@
+// Parses .proto files together with their imports. Google's common files are built in, as they are in other tools.
+
+import { createRequire } from "node:module";
+import type { INamespace, Namespace, Root } from "protobufjs";
+
+const require = createRequire(import.meta.url);
+const protobuf = (): typeof import("protobufjs") => require("protobufjs");
+
+export interface Source {
+  /** Messages call the file by this path, and its imports are searched for from there. */
+  readonly path: string;
+  /** A file that is reachable by two paths has one identity, so that it is loaded once. */
+  readonly identity: string;
+  read(): string;
+}
+
+export interface Loader {
+  /** Returns the user's file of an import, or null if there is none. */
+  find(name: string, from: Source): Source | null;
+  missing(name: string, from: Source): Error;
+  /** Runs a step of protobufjs, and explains what it throws. `file` is null for the step that resolves the types. */
+  attempt<T>(file: Source | null, act: () => T): T;
+}
+
+/** These files only declare options for code generators, which do not change a message. */
+const ONLY_OPTIONS = /^google\/protobuf\/\w+_features\.proto$/;
+
+export function parseSources(files: readonly Source[], loader: Loader): Root {
+  const root = new (protobuf().Root)();
+  const known = new Set<string>();
+  const open = [...files];
+  for (let file = open.shift(); file !== undefined; file = open.shift()) {
+    if (known.has(file.identity)) continue;
+    known.add(file.identity);
+    const { imports = [], weakImports = [] } = loader.attempt(file, () =>
+      // The parser ends a comment only at a line feed.
+      protobuf().parse(file.read().replace(/\r\n?/g, "\n"), root),
+    );
+    for (const name of [...imports, ...weakImports]) {
+      const found = loader.find(name, file) ?? commonSource(name);
+      if (found !== null) open.push(found);
+      else if (!addWellKnown(root, name)) throw loader.missing(name, file);
+    }
+  }
+  loader.attempt(null, () => root.resolveAll());
+  return root;
+}
+
+/** Returns one of the files under google/api, google/rpc, google/type and google/longrunning, or null. */
+export function commonSource(name: string): Source | null {
+  if (!name.startsWith("google/") || name.startsWith("google/protobuf/")) return null;
+  const texts = require("./google-protos.json") as Readonly<Record<string, string>>;
+  return Object.hasOwn(texts, name) ? textSource(name, texts[name]!) : null;
+}
+
+export function textSource(path: string, text: string): Source {
+  return { path, identity: `built-in:${path}`, read: () => text };
+}
+
+/** Parses files that import nothing but built-in ones. */
+export function parseBuiltIn(files: readonly Source[]): Root {
+  return parseSources(files, { find: () => null, missing: (name) => new Error(name), attempt: (_, act) => act() });
+}
+
+/** Adds the types of a file under google/protobuf. Returns false if there is no such file. */
+function addWellKnown(root: Root, name: string): boolean {
+  if (ONLY_OPTIONS.test(name)) return true;
+  const json = /^google\/protobuf\/\w+\.proto$/.test(name) ? (protobuf().common.get(name) ?? lessCommon(name)) : null;
+  if (json === null) return false;
+  const types = ((json.nested!["google"] as INamespace).nested!["protobuf"] as INamespace).nested!;
+  const space: Namespace = root.define("google.protobuf");
+  // Some of these files repeat the types that they import.
+  space.addJSON(Object.fromEntries(Object.entries(types).filter(([type]) => space.get(type) === null)));
+  return true;
+}
+
+function lessCommon(name: string): INamespace | null {
+  try {
+    return require(`protobufjs/${name.replace(/proto$/, "json")}`);
+  } catch {
+    return null;
+  }
+}
