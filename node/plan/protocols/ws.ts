@@ -1,5 +1,6 @@
 // Defines the `ws` step, which opens a WebSocket connection if it has to, and then sends, waits and closes.
 
+import { unescape } from "node:querystring";
 import { LoadswarmError } from "../../common/errors.ts";
 import { captures } from "../schema/capture.ts";
 import { CHECKS, EXPECTED_STATUS, readIdentifier, TOKEN } from "../schema/expect.ts";
@@ -221,7 +222,8 @@ function scenarioOfUrl({ url, username, password = "", ack = "none", payload, su
   }
   const { size, message, bodyFile } = payload;
   const step = {
-    ws: url.pathname + url.search,
+    // The URL parser has percent-encoded the braces and blanks of templates.
+    ws: (url.pathname + url.search).replace(/(?:%7B%7B|\{\{).*?(?:%7D%7D|\}\})/g, (each) => unescape(each)),
     keep: "vu",
     ...(username !== undefined && { auth: { basic: { username, password } } }),
     ...(size === undefined ? { send: message ?? { file: bodyFile } } : { size }),

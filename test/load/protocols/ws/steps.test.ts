@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { RequestError } from "../../../../node/load/base/outcome.ts";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
+import { runCli } from "../../../cli/fake-io.ts";
 import { startWebSocketServer } from "../../../support/servers/websocket.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 import { SCENARIO } from "../../flow/support.ts";
@@ -213,6 +214,15 @@ describe("WebSocket steps", { concurrency: true }, () => {
     assert.deepEqual([first.messages().join(""), second.messages().join("")], ["012", "6789"]);
     assert.match(failures[0], /^1 reset: /);
     assert.deepEqual(failures.slice(1), ["2 refused: ECONNREFUSED: connection refused"]);
+  });
+
+  it("are made from a URL on the command line, with a payload of exactly the size asked for", async () => {
+    using server = await startWebSocketServer();
+    const flags = ["--payload-size", "300", "--ack", "reply", "--username", "u", "--password", "right"];
+    const { code, out, err } = await runCli(["debug", `${server.url}/login/{{ vu }}?id={{ vu }}`, ...flags]);
+    assert.equal(code, 0, out + err);
+    assert.deepEqual([server.handshakes, server.messages().map(({ length }) => length)], [["/login/0?id=0"], [300]]);
+    assert.match(out, /< 101 Switching Protocols/);
   });
 
   for (const [step, message, more] of [
