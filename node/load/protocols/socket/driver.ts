@@ -68,9 +68,11 @@ export class MessageDriver implements Driver {
     if (subscription !== undefined) {
       const subscriber = device.subscriberOf(values!["topic"]!, sink, subscription.isShared);
       if (subscriber.isActive) return call.skip(sink, subscription.pauses ? SUBSCRIBER_PAUSE_MS : 0);
-      // An agent without a lease must not take messages, because another one may already run this VU.
-      const receive = (subscriber.receiver ??= (payload) =>
-        sink.mayBegin() ? subscriber.receive(payload) : release(pool, vu));
+      const receive = (subscriber.receiver ??= (payload) => {
+        subscriber.receive(payload);
+        // An agent without a lease must take no more messages, because another one may already run this VU.
+        if (!sink.mayBegin() && pool.devices.get(vu) === device) release(pool, vu);
+      });
       call.subscription = { subscriber, receive };
     }
     const error = device.unreported ?? (pool.channels.has(vu) ? null : device.backoff.errorAt(nowMs));

@@ -86,7 +86,10 @@ export default (swarm: Swarm) => {
     assert.deepEqual([all.duplicated, shared.duplicated, shared.missing], [0, 0, 0]);
     assert.ok(all.received > 0 && all.received <= 3 * open && all.missing <= 3 * lost, JSON.stringify(all));
     const { messages_received, message_e2e_latency, message_e2e_error } = summary.metrics;
-    assert.equal(messages_received.count, broker.log.match(/Sending PUBLISH/g).length);
+    // A subscriber that had to join again may have left messages in flight.
+    const sent = broker.log.match(/Sending PUBLISH/g).length;
+    if (broker.log.match(/Received SUBSCRIBE/g).length === 5) assert.equal(messages_received.count, sent);
+    else assert.ok(messages_received.count <= sent);
     assert.deepEqual([message_e2e_latency.count, summary.verdict], [messages_received.count, "pass"]);
     assert.ok(message_e2e_error.value > 0);
     assert.equal(
