@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { TARGET_URL_IGNORED } from "../../plan/normalise/target-options.ts";
+import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
 import { ARTILLERY_OPTIONS } from "../args/artillery-options.ts";
@@ -163,11 +164,15 @@ async function readScript(file: string, values: SourceValues, io: Io, isAgent: b
   }
   const { loadScript } = await import("../script/load-script.ts");
   const isOurs = typeof (values.rate ?? values["spawn-rate"]) === "number";
-  const loaded = await loadScript(file, isOurs ? { ...values, vus: null, duration: null } : values, io, {
+  // k6's options know no endless duration, so the script gets a finite one that is then replaced.
+  const isEndless = isForever(values.duration ?? 0);
+  const ofK6 = isEndless ? { ...values, duration: LIMITS.durationMs } : values;
+  const loaded = await loadScript(file, isOurs ? { ...values, vus: null, duration: null } : ofK6, io, {
     isConfined: isAgent,
   });
   const document: Document = JSON.parse(loaded.document);
-  const warning = isOurs ? overrideLoad(document, loaded.plan, file, values) : null;
+  const warning =
+    isOurs || isEndless ? overrideLoad(document, loaded.plan, file, isOurs ? values : { duration: FOREVER_MS }) : null;
   if (warning !== null) warn(warning, io);
   return { loaded, document };
 }

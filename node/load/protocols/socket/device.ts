@@ -1,6 +1,6 @@
 // Holds what one VU keeps about one target from one connection to the next.
 
-import { randomBytes } from "node:crypto";
+import { hash } from "node:crypto";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Sink } from "../../base/driver.ts";
 import type { ErrorDetail } from "../../base/error-details.ts";
@@ -14,13 +14,20 @@ export class Device {
   readonly backoff = new Backoff();
   /** The target reported this error between two messages, so the next message fails with it. */
   unreported: ErrorDetail | null = null;
-  #id: string | null = null;
+  readonly #poolKey: string;
+  readonly #vu: number;
   #streams: Map<string, Stream> | null = null;
   #subscribers: Map<string, Subscriber> | null = null;
 
-  /** This client id has 23 characters, which every MQTT broker must accept. */
+  /** The key names the run, the scenario and the target. */
+  constructor(poolKey: string, vu: number) {
+    this.#poolKey = poolKey;
+    this.#vu = vu;
+  }
+
+  /** This client id is the same on any agent that runs the VU. It has 23 characters, the most that every broker takes. */
   get id(): string {
-    return (this.#id ??= `loadswarm-${randomBytes(10).toString("base64url").slice(0, 13)}`);
+    return `loadswarm-${hash("sha256", `${this.#poolKey} ${this.#vu}`, "base64url").slice(0, 13)}`;
   }
 
   get isSubscribed(): boolean {

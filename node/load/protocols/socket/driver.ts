@@ -30,6 +30,7 @@ const SUBSCRIBER_PAUSE_MS = 100;
 
 /** The connections from one scenario's VUs to one target. */
 interface Pool {
+  readonly key: string;
   readonly endpoint: Endpoint;
   /** The channels by VU number, with the least recently used one first. */
   readonly channels: Map<number, Channel>;
@@ -61,7 +62,7 @@ export class MessageDriver implements Driver {
     if (refusal !== null) return new Unsent(refusal, sink);
     const vu = sink.vu ?? 0;
     let device = pool.devices.get(vu);
-    if (device === undefined) pool.devices.set(vu, (device = new Device()));
+    if (device === undefined) pool.devices.set(vu, (device = new Device(pool.key, vu)));
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
     const { stamp, subscription, values } = request.message!;
     if (stamp !== undefined) call.stream = device.streamOf(values!["topic"]!, sink);
@@ -113,6 +114,7 @@ export class MessageDriver implements Driver {
       const url = new URL(origin);
       const endpoint = endpointOf(url, this.#guard, () => channels.values(), { network });
       pool = {
+        key,
         endpoint: { ...endpoint, isTls: endpoint.isTls || this.#transports.tlsSchemes.includes(url.protocol) },
         devices: new Map(),
         channels,
