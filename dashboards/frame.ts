@@ -19,6 +19,11 @@ import { DATASOURCE } from "./panels.ts";
 
 export interface Row {
   readonly title: string;
+  /**
+   * A row that is added between released ones numbers itself and its panels from this id, so that links to the released
+   * panels keep working.
+   */
+  readonly firstId?: number;
   readonly panels: readonly Builder<Panel>[];
 }
 
@@ -34,14 +39,21 @@ export interface Description {
 
 type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
 
-/** Returns a variable for choosing a run by id from the runs in the selected time range. */
-export function runVariable(name: string, label: string): QueryVariableBuilder {
+/** Returns a variable whose choices are the results of a query over the selected time range. */
+export function queryVariable(name: string, label: string, query: string, refId = name): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(label)
     .datasource(DATASOURCE)
-    .query({ query: "label_values(loadswarm_run_info, run_id)", refId: "runs" })
+    .query({ query, refId })
     .refresh(VariableRefresh.OnTimeRangeChanged)
-    .sort(VariableSort.AlphabeticalDesc);
+    .sort(VariableSort.AlphabeticalAsc);
+}
+
+/** Returns a variable for choosing a run by id. */
+export function runVariable(name: string, label: string): QueryVariableBuilder {
+  return queryVariable(name, label, "label_values(loadswarm_run_info, run_id)", "runs").sort(
+    VariableSort.AlphabeticalDesc,
+  );
 }
 
 export function textVariable(name: string, label: string, value: string): TextBoxVariableBuilder {
@@ -104,10 +116,14 @@ export function dashboardOf(description: Description): Dashboard {
     builder.withRow(new RowBuilder(title));
     for (const panel of panels) builder.withPanel(panel);
   }
-  return numbered(builder.build());
+  return numbered(builder.build(), rows);
 }
 
 /** Assigns panel ids, which the SDK omits but links and annotations need. */
-function numbered(dashboard: Dashboard): Dashboard {
-  return { ...dashboard, panels: (dashboard.panels ?? []).map((panel, i) => ({ ...panel, id: i + 1 })) };
+function numbered(dashboard: Dashboard, rows: readonly Row[]): Dashboard {
+  let next = 1;
+  const ids = rows.flatMap(({ firstId, panels }) =>
+    Array.from({ length: 1 + panels.length }, (_, i) => (firstId === undefined ? next++ : firstId + i)),
+  );
+  return { ...dashboard, panels: (dashboard.panels ?? []).map((panel, i) => ({ ...panel, id: ids[i]! })) };
 }

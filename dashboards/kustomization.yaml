@@ -16,3 +16,5 @@ configMapGenerator:
     files: [json/run-comparison.json]
   - name: loadswarm-dashboard-endurance
     files: [json/endurance.json]
+  - name: loadswarm-dashboard-protocols
+    files: [json/protocols.json]

@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { endurance } from "./endurance.ts";
+import { protocols } from "./protocols.ts";
 import { runComparison } from "./run-comparison.ts";
 import { runOverview } from "./run-overview.ts";
 import { swarmHealth } from "./swarm-health.ts";
@@ -12,6 +13,7 @@ export const DASHBOARDS: Readonly<Record<string, () => Dashboard>> = {
   "swarm-health": swarmHealth,
   "run-comparison": runComparison,
   endurance,
+  protocols,
 };
 
 export const fileOf = (name: string): URL => new URL(`json/${name}.json`, import.meta.url);

@@ -1,13 +1,13 @@
 // Defines the run overview dashboard, which shows whether one run sent the planned load and how the target responded.
 
+import { CUSTOM_METRICS, customVariables } from "./custom-metrics.ts";
 import { dashboardOf, type Row, runVariable } from "./frame.ts";
 import { heat, latest, line, number, rows, stacked, W, plannedRate } from "./panels.ts";
+import { FAILURES, VERDICT } from "./run-failures.ts";
+import { F, FAILED, total } from "./run-queries.ts";
 
-const F = `run_id="$run_id"`;
 const duration = (more = "") => `rate(loadswarm_request_duration_seconds{${F}${more}}${W})`;
 const quantile = (q: number) => ({ expr: `histogram_quantile(${q}, sum(${duration()}))`, legend: `p${q * 100}` });
-const total = (name: string, more = "") => `sum(max_over_time(${name}{${F}${more}}[$__range]))`;
-const FAILED = `,outcome="fail"`;
 
 const SUMMARY: Row = {
   title: "Summary",
@@ -83,7 +83,7 @@ const LOAD: Row = {
       {
         title: "Dropped iterations",
         description:
-          "late: the generator was too slow. max_vus: the target was so slow that all virtual users were busy. stopped: the run ended.",
+          "late: the generator was too slow. max_vus: the target was so slow that all VUs were busy. stopped: the run ended.",
         unit: "reqps",
       },
       { expr: `sum by(reason) (rate(loadswarm_iterations_dropped_total{${F}}${W}))`, legend: "{{reason}}" },
@@ -121,7 +121,7 @@ const LOAD: Row = {
       {
         title: "Generator verdict",
         description:
-          "0: ok. 1: strained. 2: the generator is the bottleneck, so the results show its speed, not the target's.",
+          "The ten worst agents. 0: ok. 1: strained. 2: the generator is the bottleneck, so the results show its speed, not the target's.",
         unit: "short",
         max: 2,
         limits: [
@@ -129,7 +129,7 @@ const LOAD: Row = {
           [2, "red"],
         ],
       },
-      { expr: `max by(instance) (${latest(`loadswarm_generator_verdict{${F}}`)})`, legend: "{{instance}}" },
+      { expr: `topk(10, max by(instance) (${latest(`loadswarm_generator_verdict{${F}}`)}))`, legend: "{{instance}}" },
     ),
     line(
       {
@@ -164,6 +164,49 @@ const LOAD: Row = {
         unit: "short",
       },
       { expr: `sum by(scenario) (${latest(`loadswarm_iterations_in_flight{${F}}`)})`, legend: "{{scenario}}" },
+    ),
+  ],
+};
+
+/**
+ * A crashed agent's VUs stay visible for 15 s after others have taken them over. The shares then add up to more than 1,
+ * and dividing by their sum cancels the double count.
+ */
+const SHARES = `clamp_min(sum(${latest("loadswarm_swarm_share_ratio")} and on(instance) ${latest(`loadswarm_run_info{${F}}`)}), 1)`;
+
+const VUS_AND_TARGET: Row = {
+  title: "VUs and the target's resources",
+  firstId: 300,
+  panels: [
+    line(
+      {
+        title: "VUs",
+        description:
+          "Active VUs are in an iteration, in any scenario. Planned VUs are those of constant-vus and ramping-vus. A VU that waits for its pacing is planned but not active.",
+        unit: "short",
+        width: 8,
+      },
+      { expr: `sum(${latest(`loadswarm_vus{${F}}`)}) / ${SHARES}`, legend: "active" },
+      // The median ignores the last value of a crashed agent while the number changes.
+      { expr: `sum(quantile by(scenario) (0.5, ${latest(`loadswarm_planned_vus{${F}}`)}))`, legend: "planned" },
+    ),
+    line(
+      {
+        title: "Target CPU",
+        description: "100 % is one core. The graph is empty unless the plan has observe, and has gaps if scrapes fail.",
+        unit: "percentunit",
+        width: 8,
+      },
+      { expr: `max(${latest(`loadswarm_observed_cpu_ratio{${F}}`)})`, legend: "CPU" },
+    ),
+    line(
+      {
+        title: "Target memory",
+        description: "Resident memory. The graph is empty unless the plan has observe, and has gaps if scrapes fail.",
+        unit: "bytes",
+        width: 8,
+      },
+      { expr: `max(${latest(`loadswarm_observed_memory_bytes{${F}}`)})`, legend: "resident" },
     ),
   ],
 };
@@ -304,6 +347,6 @@ export const runOverview = () =>
     title: "Loadswarm / Run overview",
     description: "One run: the planned load, the load that was sent, and how the target responded.",
     from: "now-15m",
-    variables: [runVariable("run_id", "Run")],
-    rows: [SUMMARY, LOAD, LATENCY, BY_REQUEST],
+    variables: [runVariable("run_id", "Run"), ...customVariables()],
+    rows: [SUMMARY, VERDICT, LOAD, VUS_AND_TARGET, FAILURES, LATENCY, BY_REQUEST, CUSTOM_METRICS],
   });

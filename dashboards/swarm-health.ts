@@ -153,6 +153,46 @@ const MEMBERSHIP: Row = {
   ],
 };
 
+const HAS_QUORUM = latest("loadswarm_quorum");
+
+const QUORUM: Row = {
+  title: "Quorum",
+  firstId: 100,
+  panels: [
+    number(
+      {
+        title: "Agents without quorum",
+        description:
+          "These agents do not hear a quorum of their swarm. They refuse new runs and send no load, unless the plan has onMinority: hold.",
+        unit: "short",
+        height: 8,
+        limits: [[1, "red"]],
+      },
+      `sum(1 - ${HAS_QUORUM})`,
+    ),
+    stacked(
+      {
+        title: "Quorum by zone",
+        description: "Agents with and without a quorum. A whole zone without one indicates a network partition.",
+        unit: "short",
+        width: 10,
+      },
+      { expr: `sum(${HAS_QUORUM})`, legend: "with quorum" },
+      { expr: `sum by(zone) (1 - ${HAS_QUORUM})`, legend: "without {{zone}}" },
+    ),
+    line(
+      {
+        title: "Members by state",
+        description:
+          "The highest count that any agent reports. Unreachable members are still in the agreed view, but have not been heard lately.",
+        unit: "short",
+        width: 10,
+      },
+      { expr: `max by(state) (${latest("loadswarm_swarm_members")})`, legend: "{{state}}" },
+    ),
+  ],
+};
+
 const SHARES: Row = {
   title: "Shares",
   panels: [
@@ -278,5 +318,5 @@ export const swarmHealth = () =>
       "The health of the agents and their links. If all is well here, a run's results reflect the target and not the generator.",
     from: "now-15m",
     variables: [],
-    rows: [MEMBERSHIP, SHARES, GENERATOR, PUSH],
+    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, PUSH],
   });

@@ -5,13 +5,20 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { parse as parseYaml } from "yaml";
 import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
+import { customMeter } from "../../node/metrics/catalogue/custom.ts";
 import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/catalogue/meters.ts";
+import { LEDGER_METRICS } from "../../node/plan/syntax/ledger.ts";
+import { GRPC_METRICS, SSE_METRICS, WS_METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
 /** These values of the dashboard variables only need to make the queries syntactically valid. */
 const VARIABLES = {
   run_id: "r",
   base: "b",
+  counter: "c",
+  gauge: "g",
+  rate: "r",
+  trend: "t",
   shift: "60",
   window: "1h",
   step: "1m",
@@ -19,7 +26,18 @@ const VARIABLES = {
   __range: "5m",
 };
 
-const METER = new Map<string, Meter>(METERS.map((meter) => [meter.name, meter]));
+/** The metrics of drivers are exported like custom ones. The first four are those that the variables choose. */
+const CUSTOM = Object.entries({
+  c: "counter",
+  g: "gauge",
+  r: "rate",
+  t: "trend",
+  ...LEDGER_METRICS,
+  ...WS_METRICS,
+  ...SSE_METRICS,
+  ...GRPC_METRICS,
+} as const).map(([metric, type]) => customMeter(metric, type));
+const METER = new Map<string, Meter>([...METERS, ...CUSTOM].map((meter) => [meter.name, meter]));
 const dashboards = Object.entries(DASHBOARDS).map(([name, build]) => [name, build()] as const);
 
 it("the query parser reports syntax errors and extracts selectors", () => {
@@ -97,6 +115,12 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
+    it("no graph has a line for each of 3,000 agents", () => {
+      for (const { title, targets = [] } of drawn)
+        for (const { expr, legendFormat = "" } of targets)
+          if (/\{\{(instance|node)\}\}/.test(legendFormat)) assert.match(expr, /^topk\(10, /, title);
+    });
+
     it("no two panels share an id or overlap", () => {
       assert.equal(new Set(panels.map(({ id }) => id)).size, panels.length);
       const cells = new Set<string>();
@@ -125,6 +149,19 @@ it("every dashboard becomes a ConfigMap that Grafana finds", () => {
     configMapGenerator.map(({ files }: { files: string[] }) => files),
     dashboards.map(([name]) => [`json/${name}.json`]),
   );
+});
+
+it("released dashboards and panels keep the uids and ids by which links refer to them", () => {
+  for (const [name, uid, lastId, lastTitle] of [
+    ["run-overview", "loadswarm-run", 29, "Checks"],
+    ["swarm-health", "loadswarm-swarm", 31, "Agents"],
+    ["run-comparison", "loadswarm-compare", 7, "Both runs"],
+    ["endurance", "loadswarm-endurance", 14, "Agents"],
+  ] as const) {
+    const dashboard = DASHBOARDS[name]!();
+    assert.equal(dashboard.uid, uid);
+    assert.equal(panelsOf(dashboard).find(({ id }) => id === lastId)?.title, lastTitle);
+  }
 });
 
 it("every dashboard has a unique uid", () => {

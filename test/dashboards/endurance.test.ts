@@ -1,4 +1,4 @@
-// Evaluates queries of the endurance dashboard with promtool against synthetic runs.
+// Evaluates queries with promtool against synthetic runs, for cases that a short real run does not reach.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { endurance } from "../../dashboards/endurance.ts";
 import { plannedRate } from "../../dashboards/panels.ts";
+import { runOverview } from "../../dashboards/run-overview.ts";
 import { queriesOf, resolve } from "./queries.ts";
 
 const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
@@ -76,4 +77,29 @@ describe("the planned rate", { skip }, () => {
       assertValue(plannedRate('run_id="r"'), both, "10s", RATE);
     });
   }
+});
+
+describe("when the agent b crashes after 50 s and the agent a takes over", { skip }, () => {
+  const exprOf = (title: string) =>
+    resolve(queriesOf(runOverview()).find(({ panel }) => panel === title)!.expr, {
+      run_id: "r",
+      __rate_interval: "20s",
+    });
+  const both = (metric: string, a: string, b: string, more = "") =>
+    Object.entries({ a, b }).map(([name, values]) => ({ series: `${metric}{instance="${name}"${more}}`, values }));
+
+  it("its VUs are not counted twice", () => {
+    const input = [
+      ...both("loadswarm_swarm_share_ratio", "0.5x10 1x10", "0.5x10"),
+      ...both("loadswarm_run_info", "1x21", "1x10", `,run_id="r"`),
+      ...both("loadswarm_vus", "30x10 60x10", "30x10", `,run_id="r"`),
+    ];
+    assertValue(exprOf("VUs"), input, "60s", 60);
+  });
+
+  it("the failures that it had reported for the swarm do not look like a burst", () => {
+    const labels = `,run_id="r",request="pay",outcome="fail"`;
+    const input = both("loadswarm_swarm_requests_total", "_x10 0 110+10x10", "0+10x10", labels);
+    assertValue(`round(sum(${exprOf("Failed requests by step")}))`, input, "60s", 2);
+  });
 });

@@ -3,11 +3,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { DASHBOARDS } from "../../dashboards/main.ts";
 // @ts-expect-error It runs in a page and has no types.
 import { stack, text } from "./preview/format.mjs";
 import { pageOf } from "./preview/page.ts";
-import { beginnings } from "./preview/query-dashboard.ts";
+import { beginnings, PICTURED } from "./preview/query-dashboard.ts";
 
 const MAX_BYTES = 250_000;
 
@@ -69,7 +68,7 @@ it("a name cannot break out of the page's script element", () => {
   assert.ok(!page.includes("</script><script>alert"));
 });
 
-for (const name of Object.keys(DASHBOARDS)) {
+for (const name of PICTURED) {
   it(`the picture of ${name} is committed and small`, () => {
     const bytes = readFileSync(new URL(`../../docs/img/${name}.png`, import.meta.url));
     assert.equal(bytes.subarray(1, 4).toString("latin1"), "PNG");

@@ -42,8 +42,12 @@ export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
   );
 }
 
+/** Matches the metrics that a plain HTTP plan does not have. test/integration/console/dashboards.test.ts queries them. */
+export const OF_FEATURES =
+  /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
+
 export function resolve(expr: string, variables: Readonly<Record<string, string>>): string {
-  return expr.replace(/\$\{?(\w+)\}?/g, (all, name: string) => variables[name] ?? all);
+  return expr.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced, bare) => variables[braced ?? bare] ?? all);
 }
 
 export interface Selector {

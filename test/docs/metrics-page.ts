@@ -16,7 +16,7 @@ const INTRODUCTION = `# Metrics
 
 This page is generated from \`node/metrics/catalogue/meters.ts\` by \`npm run docs\`.
 
-Every agent exports the same metrics in up to three ways. Four Grafana [dashboards](dashboards.md) display them.
+Every agent exports the same metrics in up to three ways. Five Grafana [dashboards](dashboards.md) display them.
 
 | export | enabled by | histograms |
 |---|---|---|

@@ -10,7 +10,7 @@ import { DASHBOARDS } from "../../dashboards/main.ts";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
-import { annotationsOf, queriesOf, resolve } from "../dashboards/queries.ts";
+import { annotationsOf, OF_FEATURES, queriesOf, resolve } from "../dashboards/queries.ts";
 import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 
@@ -225,7 +225,8 @@ describe("three agents and Prometheus", { skip }, () => {
   });
 
   for (const [name, build] of Object.entries(DASHBOARDS)) {
-    it(`dashboard ${name}: every query of every panel has finite values`, async () => {
+    if (name === "protocols") continue;
+    it(`dashboard ${name}: every query on a plain HTTP plan has finite values`, async () => {
       const variables = {
         run_id: summary.run,
         base: summary.run,
@@ -236,6 +237,7 @@ describe("three agents and Prometheus", { skip }, () => {
         __range: "1m",
       };
       for (const { panel, type, expr } of queriesOf(build())) {
+        if (OF_FEATURES.test(expr)) continue;
         const query = resolve(expr, variables);
         const isNow = type === "stat" || type === "table";
         // Graphs are queried while both the run and Prometheus were up, and stats and tables over the whole run.

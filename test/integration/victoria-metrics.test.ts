@@ -11,7 +11,7 @@ import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { CLASSIC_BOUNDS } from "../../node/metrics/histograms/classic.ts";
-import { parse, queriesOf, resolve } from "../dashboards/queries.ts";
+import { OF_FEATURES, parse, queriesOf, resolve } from "../dashboards/queries.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
 
 const RATE = 100;
@@ -132,13 +132,14 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     assert.ok((await victoria.number(`sum(loadswarm_remote_write_samples_total{result="sent"})`)) > 100);
   });
 
-  it("every query of every panel that asks for no histogram has finite values", async () => {
+  it("every query on a plain HTTP plan that asks for no histogram has finite values", async () => {
     const spans = { window: `${2 * STEP_S}s`, step: `${STEP_S}s`, __rate_interval: "4s", __range: "1m" };
     const variables = { run_id: summary.run, base: summary.run, shift: "1", ...spans };
     // This run has no throttling, thresholds, drops or errors, so those metrics are absent.
     const absent = /cpu_throttled|threshold_ok|iterations_dropped|errors_total/;
     for (const [name, build] of Object.entries(DASHBOARDS)) {
       for (const { panel, expr } of queriesOf(build())) {
+        if (OF_FEATURES.test(expr)) continue;
         const query = resolve(expr, variables);
         if (absent.test(query) || parse(query).selectors.some(({ metric }) => HISTOGRAMS.has(metric))) continue;
         const results = await victoria.query(query, startS + SECONDS);

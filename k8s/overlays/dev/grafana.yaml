@@ -85,6 +85,8 @@ spec:
                   name: loadswarm-dashboard-run-comparison
               - configMap:
                   name: loadswarm-dashboard-endurance
+              - configMap:
+                  name: loadswarm-dashboard-protocols
         - name: data
           emptyDir:
             sizeLimit: 256Mi

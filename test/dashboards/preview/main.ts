@@ -1,4 +1,4 @@
-// Implements `npm run dashboards:preview`, which fills the four dashboards from a real run and saves them as pictures.
+// Implements `npm run dashboards:preview`, which fills four dashboards from a real run and saves them as pictures.
 // It takes five minutes and needs prometheus, chromium and pngquant from Debian. It imitates Grafana with uPlot, using
 // the same queries, grid, units, thresholds and annotations.
 
@@ -6,10 +6,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DASHBOARDS, fileOf } from "../../../dashboards/main.ts";
+import { fileOf } from "../../../dashboards/main.ts";
 import { prometheusMissing } from "../../support/prometheus.ts";
 import { CHROMIUM, heightPx, pageOf, takePicture } from "./page.ts";
-import { type DashboardData, queryDashboard } from "./query-dashboard.ts";
+import { type DashboardData, PICTURED, queryDashboard } from "./query-dashboard.ts";
 import { runScenario, type PreviewScenario } from "./scenario.ts";
 
 const HELP = `npm run dashboards:preview [-- --out DIR] [--redraw]
@@ -25,7 +25,7 @@ async function queryDashboards({ prometheus, base, run }: PreviewScenario): Prom
   const from = run.startS - BEFORE_S;
   const to = run.endS + AFTER_S;
   const windows: Readonly<Record<string, readonly [variables: Readonly<Record<string, string>>, from: number]>> = {
-    "run-overview": [{ run_id: run.run }, from],
+    "run-overview": [{ run_id: run.run, counter: "none", gauge: "none", rate: "none", trend: "none" }, from],
     "swarm-health": [{}, from],
     "run-comparison": [
       { base: base.run, run_id: run.run, shift: String(Math.round(run.startS - base.startS)) },
@@ -35,7 +35,7 @@ async function queryDashboards({ prometheus, base, run }: PreviewScenario): Prom
     endurance: [{ run_id: run.run, window: "45s", step: "15s" }, from],
   };
   const dashboards: Record<string, DashboardData> = {};
-  for (const name of Object.keys(DASHBOARDS)) {
+  for (const name of PICTURED) {
     const [variables, start] = windows[name]!;
     dashboards[name] = await queryDashboard(
       JSON.parse(readFileSync(fileOf(name), "utf8")),

@@ -4,6 +4,9 @@ import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Prometheus, Result } from "../../support/prometheus.ts";
 import { annotationsOf, panelsOf, resolve } from "../queries.ts";
 
+/** The preview run sends only HTTP, so the protocols dashboard would be empty and has no picture. */
+export const PICTURED = ["run-overview", "swarm-health", "run-comparison", "endurance"];
+
 /** The query step matches the five-second interval of the panels. */
 const STEP_S = 5;
 /** Grafana's `$__rate_interval` is four times the panel's interval when the panel is zoomed in. */
@@ -69,7 +72,7 @@ export async function queryDashboard(
   for (const panel of panelsOf(dashboard)) {
     const now = (expr: string) => prometheus.query(resolve(expr, values), to);
     panels.push({
-      panel,
+      panel: { ...panel, title: resolve(panel.title, values) },
       lines: [],
       cells: [],
       number: null,

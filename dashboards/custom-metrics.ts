@@ -1,0 +1,105 @@
+// Defines the row of the run overview that shows a script's custom metrics, and the variables that choose them.
+
+import { queryVariable, type Row } from "./frame.ts";
+import { latest, line, number } from "./panels.ts";
+import { F, percentiles, perSecond, total } from "./run-queries.ts";
+
+/** Each variable lists the run's metrics of one type, under the names that the script gave them. */
+export const customVariables = () =>
+  (
+    [
+      ["counter", "Counter", "_total"],
+      ["gauge", "Gauge", ""],
+      ["rate", "Rate", "_total"],
+      ["trend", "Trend", ""],
+    ] as const
+  ).map(([type, label, suffix]) =>
+    queryVariable(type, label, `label_values({__name__=~"loadswarm_${type}_.+",${F}}, __name__)`).regex(
+      `/^loadswarm_${type}_(.+)${suffix}$/`,
+    ),
+  );
+
+const COUNTER = "loadswarm_counter_${counter}_total";
+const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}}`);
+const RATE = "loadswarm_rate_${rate}_total";
+const TREND = "loadswarm_trend_${trend}";
+const PASSED = `,result="pass"`;
+
+export const CUSTOM_METRICS: Row = {
+  title: "Custom metrics",
+  firstId: 400,
+  panels: [
+    number(
+      {
+        title: "Counter $counter: count",
+        description: "Sum over all agents. After a negative amount, an agent's part stays at its highest value.",
+        unit: "short",
+        width: 6,
+      },
+      total(COUNTER),
+    ),
+    number(
+      {
+        title: "Gauge $gauge: value",
+        description: "The highest of the agents' latest values. There is none later than a minute after the run.",
+        unit: "short",
+        width: 6,
+      },
+      `max(${GAUGE})`,
+    ),
+    number(
+      {
+        title: "Rate $rate: overall",
+        description: "Fraction of the values added in the run that were true or not zero.",
+        unit: "percentunit",
+        decimals: 2,
+        width: 6,
+      },
+      `${total(RATE, PASSED)} / ${total(RATE)}`,
+    ),
+    number(
+      {
+        title: "Trend $trend: p95",
+        description: "Covers the selected time range, in the unit in which the script recorded the values.",
+        unit: "short",
+        width: 6,
+      },
+      `histogram_quantile(0.95, sum(rate(${TREND}{${F}}[$__range])))`,
+    ),
+    line(
+      {
+        title: "Counter $counter per second",
+        description: "Choose the counter at the top of the dashboard.",
+        unit: "short",
+      },
+      { expr: perSecond(COUNTER, "", "scenario"), legend: "{{scenario}}" },
+    ),
+    line(
+      {
+        title: "Gauge $gauge",
+        description: "Each agent reports the latest value that it has set, so the lines show their range.",
+        unit: "short",
+        isSigned: true,
+      },
+      ...["min", "avg", "max"].map((name) => ({ expr: `${name}(${GAUGE})`, legend: name })),
+    ),
+    line(
+      {
+        title: "Rate $rate",
+        description: "Fraction of the added values that were true or not zero.",
+        unit: "percentunit",
+        max: 1,
+      },
+      { expr: `${perSecond(RATE, PASSED, "scenario")} / ${perSecond(RATE, "", "scenario")}`, legend: "{{scenario}}" },
+    ),
+    line(
+      {
+        title: "Trend $trend",
+        description: "Percentiles over all agents, in the unit in which the script recorded the values.",
+        unit: "short",
+        isSigned: true,
+      },
+      ...percentiles(TREND),
+    ),
+  ],
+};
