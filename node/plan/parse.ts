@@ -12,11 +12,11 @@ import { canonical } from "./syntax/canonical.ts";
 import { type Path, type Position, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
 import { isMap } from "./syntax/schema-kit.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
-import { didYouMean } from "./syntax/suggest.ts";
+import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
 import type { Diagnostic, Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
-import { bareDurations, leftoverVariables, uniqueTags } from "./warnings/written.ts";
+import { bareDurations, leftoverVariables, mistakenBodies, uniqueTags } from "./warnings/written.ts";
 
 export interface ParseOptions extends TargetOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
@@ -101,6 +101,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
     ...written.warnings,
     ...bareDurations(written.values),
     ...uniqueTags(written.values),
+    ...mistakenBodies(written.values),
     ...neverHolding(written.plan),
     ...withoutEffect(written.values, written.plan),
     ...leftoverVariables(chosen.replacement === null ? written.values : { ...written.values, target: options.target }),
@@ -136,7 +137,7 @@ function toProblem(issue: v.BaseIssue<unknown>): Problem {
     return { path, message: issue.message, atKey: last?.origin === "key" };
   // For an unknown key, the issue's message holds the list of allowed keys (see `struct`).
   const known = issue.message.split(" ");
-  const hint = didYouMean(String(last.key), known);
+  const hint = didYouMean(String(last.key), known) || hintForHabit(String(last.key), known);
   return { path, atKey: true, message: `is not a known key${hint || `; the known keys are ${known.join(", ")}`}` };
 }
 

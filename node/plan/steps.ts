@@ -98,7 +98,7 @@ function estimateOfStep(step: Step): Estimate {
     case "request":
       return { requests: 1, thinkMs: 0, isExact: true };
     case "think":
-      return { requests: 0, thinkMs: (step.minMs + step.maxMs) / 2, isExact: true };
+      return { requests: 0, thinkMs: (step.minMs + step.maxMs) / 2, isExact: step.template === undefined };
     case "choose": {
       const total = step.branches.reduce((sum, { weight }) => sum + weight, 0);
       return weighted(step.branches.map(({ weight, flow }) => [weight / total, estimateOf(flow)]));

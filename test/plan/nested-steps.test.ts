@@ -201,3 +201,16 @@ test("a plan with any one value replaced is accepted or refused, and never break
     );
   });
 });
+
+test("the habits of other tools get a hint", () => {
+  const steps = [
+    { sleep: 1 },
+    { get: "/", params: {} },
+    { post: "/", body: { a: 1 } },
+    { if: "vu == done", flow: [{ get: "/" }] },
+  ];
+  const scenarios = { a: { executor: "shared-iterations", vus: 1, iterations: 1, flow: steps } };
+  const text = JSON.stringify(parsePlan(JSON.stringify({ name: "x", target: "http://127.0.0.1:1", scenarios })));
+  for (const hint of ["think: 1s", "did you mean query?", "with json or form", "needs quotes: 'done'"])
+    assert.ok(text.includes(hint), hint);
+});

@@ -28,6 +28,8 @@ const WARNED: readonly (readonly [string, RegExp, ParseOptions?])[] = [
   [flow({ get: "/${__ENV.ID}" }), /has \$\{__ENV\.ID\}/],
   [flow({ get: "/", headers: { authorization: "Bearer $TOKEN" } }), /has \$TOKEN,/],
   [plan({}, { target: "http://${HOST}:8080" }), /^target: has \$\{HOST\}/],
+  [flow({ post: "/", json: '{"a": 1}' }), /json: is text, so it is sent as one JSON string/],
+  [flow({ post: "/", multipart: { f: "@a.png" } }), /multipart\.f: .*write \{ file: a\.png \}/],
   [flow({ head: "/", expect: { body: "x" } }), /expect\.body: can never pass, .* HEAD/],
   [flow({ head: "/", capture: { a: { json: "$.a" } } }), /capture\.a: can never find a value/],
   [flow({ get: "/", expect: { status: 204, json: { "$.a": 1 } } }), /status 204 has no body/],

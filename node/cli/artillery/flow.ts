@@ -78,10 +78,8 @@ function thinkOf(step: Values, { settings, scope }: FlowContext, at: Place): Val
   const jitter = String(setting(step["jitter"] || settings.jitter || 0, settings.env));
   const ms = durationMsOf(written);
   if (ms === null && hasTemplate(written)) {
-    // A pause has no template, so one of a second is repeated.
     if (jitter !== "0") at.note("has no jitter in the plan, because its length is a variable");
-    const count = expressionOf(step["think"], scope, at.below("think"));
-    return [at.gives({ loop: { count }, flow: [{ think: "1s" }] })];
+    return [at.gives({ think: `{{ ${expressionOf(step["think"], scope, at.below("think"))} }}s` })];
   }
   const amount = Number.parseInt(jitter, 10);
   if (ms === null || Number.isNaN(amount)) {
@@ -163,12 +161,14 @@ function overOf({ over }: Values, { scope }: FlowContext, at: Place): Rounds {
 
 /** The rounds of a loop whose length depends on a variable are taken to be this many. */
 const ASSUMED_ROUNDS = 100;
+/** A pause that comes from a variable is taken to be this long. */
+const ASSUMED_PAUSE_MS = 100_000;
 
 /** Returns how long converted steps can take. A loop without an end counts as one round. */
 export function longestMs(steps: unknown, timeoutMs: number): number {
   const times = (listOf(steps) as Values[]).map((step) => {
     const { think, loop, choose, parallel, flow, set, fail } = step;
-    if (think !== undefined) return durationMsOf(isMap(think) ? think["max"] : think) ?? 0;
+    if (think !== undefined) return durationMsOf(isMap(think) ? think["max"] : think) ?? ASSUMED_PAUSE_MS;
     if (choose !== undefined) return Math.max(...listOf(choose).map((branch) => longestMs(branch, timeoutMs)));
     if (set !== undefined || fail !== undefined) return 0;
     if ((parallel ?? flow) === undefined) return timeoutMs;

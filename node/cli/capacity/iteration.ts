@@ -95,6 +95,9 @@ export function assumptionsOf(plan: Plan, { requests = null, thinkMs = null }: G
   }
   const steps = requests === null ? plan.scenarios.flatMap(({ flow }) => stepsIn(flow)) : [];
   const guesses = [
+    ...(thinkMs === null && steps.some((step) => step.kind === "think" && step.template !== undefined)
+      ? ["a pause that comes from a variable is taken to be 0; --think-time sets the pauses"]
+      : []),
     ...(steps.some(({ kind }) => kind === "if") ? ["a condition is taken to hold half of the time"] : []),
     ...(steps.some((step) => step.kind === "loop" && roundsOf(step) === null)
       ? ["a loop of unknown length is taken to have one round"]

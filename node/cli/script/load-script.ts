@@ -38,6 +38,10 @@ const UNSTEADY =
   "depends on the time or on random bytes, so every agent would publish a run of its own and multiply the load; " +
   "take the value from __ENV instead";
 
+/** Matches the usual names of the variables that identify a machine or a pod. */
+const OF_ONE_MACHINE =
+  /^(?:HOSTNAME|COMPUTERNAME|JOB_COMPLETION_INDEX|(?:MY_|K8S_|KUBERNETES_)?(?:POD_(?:NAME|IP|UID|INDEX)|NODE_NAME))$/;
+
 const COMPUTED_NAMES =
   "the script computes names of __ENV, and only the variables that it names or that its init code reads are sent to " +
   "the agents; pass any others with -e NAME=VALUE";
@@ -81,6 +85,12 @@ export async function loadScript(
     // As in k6, a K6_ variable sets its option also if it is given with `-e`.
     const options = combineOptions({ exported: init.options, variables: { ...io.env, ...given }, flags }, warnOf);
     const env = { ...picked(system, init.read), ...listed };
+    if (isConfined)
+      checkShared(
+        file,
+        Object.keys(env).filter((name) => !Object.hasOwn(given, name)),
+        warnOf,
+      );
     const parts = { name: nameOf(file), bundle: JSON.stringify(bundle), env, options, functions, metrics };
     return {
       ...planOf(file, { ...parts, opened: opened.contents }, warnOf),
@@ -93,6 +103,23 @@ export async function loadScript(
   } finally {
     job.cancel();
   }
+}
+
+/** The variables are part of the plan, and agents share a run only if they publish the same plan. */
+function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn): void {
+  const own = fromSystem.find((name) => OF_ONE_MACHINE.test(name));
+  if (own !== undefined) {
+    throw new LoadswarmError(
+      "PLAN_INVALID",
+      `${file} reads __ENV.${own}, which differs among the agents, so each would publish a run of its own and multiply the load`,
+      `Give all agents the same value with -e ${own}=VALUE or LOADSWARM_ENV. To tell VUs apart, use __VU.`,
+    );
+  }
+  if (fromSystem.length === 0) return;
+  warnOf(
+    `the script takes ${fromSystem.join(", ")} from this agent's environment; an agent that has another value ` +
+      "publishes a run of its own, which multiplies the load; pass shared values with -e or LOADSWARM_ENV",
+  );
 }
 
 function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan, "files"> {

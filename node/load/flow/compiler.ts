@@ -3,13 +3,24 @@
 import { randomInt } from "node:crypto";
 import { LIMITS } from "../../plan/defaults.ts";
 import { fixedRounds, stepsIn } from "../../plan/steps.ts";
-import type { ChooseStep, GroupStep, IfStep, LoopStep, ParallelStep, SetStep, Step } from "../../plan/types.ts";
+import { readDuration } from "../../plan/syntax/units.ts";
+import type {
+  ChooseStep,
+  GroupStep,
+  IfStep,
+  LoopStep,
+  ParallelStep,
+  SetStep,
+  Step,
+  ThinkStep,
+} from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { Dealer } from "./dealer.ts";
 import type { Controlled, Instruction, Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
+import { verbatim } from "./values/escape.ts";
 import { compileText } from "./values/expression.ts";
-import { compileValue } from "./values/template.ts";
+import { compileTemplate, compileValue } from "./values/template.ts";
 import { boundedText, isTruthy, numberOf } from "./values/values.ts";
 import type { Scope, Variables } from "./values/variables.ts";
 
@@ -82,7 +93,7 @@ class Compiler {
       case "request":
         return this.instructions.push(new CompiledRequest(step, this.#context));
       case "think":
-        return this.instructions.push(step);
+        return this.#think(step);
       case "choose":
         return this.#choose(step, place);
       case "loop":
@@ -98,6 +109,20 @@ class Compiler {
       case "fail":
         return this.addAction((iteration) => iteration.fail("fail", step.reason));
     }
+  }
+
+  #think(step: ThinkStep): void {
+    if (step.template === undefined) return void this.instructions.push(step);
+    const template = compileTemplate(step.template, this.#scope, verbatim);
+    const slot = this.#scope.newSlot();
+    this.addAction((iteration) => {
+      const text = template.render(iteration) ?? "";
+      // A bare number could mean seconds as well as milliseconds.
+      const read = /[a-z]$/.test(text) ? readDuration(text) : null;
+      if (read?.ok === true) iteration.slots[slot] = read.value;
+      else iteration.fail("think", `${step.template} does not give a duration with a unit, such as 2s`);
+    });
+    this.instructions.push({ ...step, slot });
   }
 
   #choose({ per, branches }: ChooseStep, place: Place): void {

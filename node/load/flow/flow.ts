@@ -5,7 +5,7 @@ import { reservedValues } from "../../plan/requests.ts";
 import { Protos } from "../../plan/schema/protos.ts";
 import { valid } from "../../plan/syntax/read-result.ts";
 import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
-import type { Plan, Scenario } from "../../plan/types.ts";
+import type { Plan, RequestStep, Scenario, Step, ThinkStep } from "../../plan/types.ts";
 import { networkOf } from "../base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../base/resources.ts";
 import { httpOptionsOf } from "../protocols/http-options.ts";
@@ -71,10 +71,14 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
 
 function programOf(context: RequestContext): Program<CompiledRequest> {
   const { flow, vuSetup } = context.scenario;
-  if (vuSetup !== undefined || !flow.every((step) => step.kind === "request" || step.kind === "think"))
+  if (vuSetup !== undefined || !flow.every(isPlain))
     return (require("./compiler.ts") as typeof import("./compiler.ts")).compileProgram(context);
   return {
     instructions: flow.map((step) => (step.kind === "think" ? step : new CompiledRequest(step, context))),
     start: 0,
   };
+}
+
+function isPlain(step: Step): step is RequestStep | ThinkStep {
+  return step.kind === "request" || (step.kind === "think" && step.template === undefined);
 }

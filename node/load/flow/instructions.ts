@@ -30,7 +30,12 @@ export interface Fork {
   readonly bounds: readonly number[];
 }
 
-export type Instruction<Request> = Request | ThinkStep | Control | Repeat | Fork;
+/** With `slot`, the length of the pause is the number that the instruction before it has put there. */
+export interface Pause extends ThinkStep {
+  readonly slot?: number;
+}
+
+export type Instruction<Request> = Request | Pause | Control | Repeat | Fork;
 
 /** The instructions of `vuSetup` come first, and those of the flow begin at `start`. */
 export interface Program<Request> {

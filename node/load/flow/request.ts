@@ -13,7 +13,8 @@ import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowO
 import type { Evaluation } from "../session/evaluation.ts";
 import type { Unsendable } from "../session/session.ts";
 import type { CompiledPayload, PayloadContext } from "./payload.ts";
-import { type EscapeContext, escapeCookie, inBody, inQuery, inUrl, verbatim } from "./values/escape.ts";
+import { type EscapeContext, escapeCookie, inBody, inUrl, verbatim } from "./values/escape.ts";
+import { compileQuery } from "./values/query.ts";
 import { compileTemplate, type Template } from "./values/template.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts";
 
@@ -75,7 +76,7 @@ export class CompiledRequest {
   readonly #needs: Template[] = [];
 
   constructor(step: RequestStep, context: RequestContext) {
-    const { scope, scenario, base, files } = context;
+    const { scope, scenario, files } = context;
     const row = rowOf(step.protocol);
     const compile: Compile = (text, escapes) => {
       const template = compileTemplate(text, scope, escapes);
@@ -92,7 +93,7 @@ export class CompiledRequest {
     this.preload = settings.preload;
     this.#settings = compileSettings(settings, compile);
     this.#constantSettings = this.#needs.length === 0 ? this.#settings(NO_VARIABLES) : null;
-    this.#destination = row.hasHttpUrl ? compileUrl(step, compile, base) : always({ origin: step.url, path: "" });
+    this.#destination = row.hasHttpUrl ? compileUrl(step, compile, context) : always({ origin: step.url, path: "" });
     const { body, bodyFormat = "text", headers } = step;
     const payload = payloadOf(step, { files, template: compile });
     const contentType = payload?.contentType;
@@ -206,7 +207,7 @@ const NOWHERE: Destination = { origin: "null", path: "" };
 function compileUrl(
   { url: source, query }: RequestStep,
   compile: Compile,
-  base: string | undefined,
+  { base, scope }: RequestContext,
 ): Rendering<Destination> {
   const url = compile(source, inUrl);
   // A URL written as a path stays a path. It is appended to the base rather than resolved, so a value that turns it
@@ -218,7 +219,7 @@ function compileUrl(
     const parsed = isPath ? URL.parse(base + text) : URL.parse(text, base);
     return parsed === null ? NOWHERE : { origin: parsed.origin, path: parsed.pathname + parsed.search };
   };
-  const parameters = query === undefined ? null : compile(query, inQuery);
+  const parameters = query === undefined ? null : compileQuery(query, compile, scope);
   const render: Rendering<Destination> = (variables) => {
     const text = url.render(variables);
     if (text === null || parameters === null) return text === null ? null : locate(text);
@@ -231,6 +232,7 @@ function compileUrl(
 /** The URL may come from a variable, so only its rendered text shows whether it has a query or a fragment. */
 function withQuery(url: string, query: string): string {
   const [start] = url.split("#", 1) as [string];
+  if (query === "") return start;
   return start + (!start.includes("?") ? "?" : /[?&]$/.test(start) ? "" : "&") + query;
 }
 

@@ -1,6 +1,5 @@
 // A strand runs a range of instructions one after the other. An iteration has one, and one more for each parallel step.
 
-import type { ThinkStep } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Cookies } from "../base/driver.ts";
 import type { Waiter } from "../base/gate.ts";
@@ -8,7 +7,7 @@ import type { Caller } from "../session/call.ts";
 import type { Session } from "../session/session.ts";
 import type { BoundRequest } from "./bound-request.ts";
 import type { Receiver } from "./checks/checks.ts";
-import type { Controlled, Fork, Instruction } from "./instructions.ts";
+import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";
 import { awaitTurn, leaveTurn, SLICE_MS } from "./turns.ts";
 
 /** A strand reports to this when it has run its last instruction, or has stopped because the iteration is ending. */
@@ -167,9 +166,9 @@ export class Strand implements Caller, Receiver, Waiter, Parent {
     for (const [i, child] of children.entries()) if (!this.#isCancelled) child.proceed(i === 0 ? nowMs : monotonicMs());
   }
 
-  #think({ minMs, maxMs }: ThinkStep): void {
-    const { session, skipsThinking } = this.variables;
-    const durationMs = minMs + Math.random() * (maxMs - minMs);
+  #think({ minMs, maxMs, slot }: Pause): void {
+    const { session, skipsThinking, slots } = this.variables;
+    const durationMs = slot !== undefined ? (slots[slot] as number) : minMs + Math.random() * (maxMs - minMs);
     session.think(durationMs);
     this.#timer = setTimeout(wake, skipsThinking ? 0 : durationMs, this);
   }

@@ -3,7 +3,7 @@
 import { LIMITS } from "../defaults.ts";
 import { readIdentifier } from "../schema/expect.ts";
 import { expression } from "../schema/matcher.ts";
-import { readTemplatesWithin } from "../schema/step.ts";
+import { readTemplate, readTemplatesWithin } from "../schema/step.ts";
 import { readTagValue } from "../schema/tags.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
@@ -38,11 +38,17 @@ const thinkRange = struct("A pause that is drawn uniformly from min to max.", {
   min: pause("The shortest pause.", readDuration),
   max: pause("The longest pause.", readPositiveDuration),
 });
+const thinkTemplate = leaf(
+  readTemplate(LIMITS.valueLength),
+  { type: "string", pattern: "\\{\\{" },
+  "A pause such as `{{ wait }}s`.",
+);
 const THINK = struct("A pause between two steps.", {
   think: choice(
-    "How long the VU pauses: a duration with a unit, or `{ min, max }` for a uniformly random pause.",
-    [thinkTime, thinkRange],
-    (input) => (isMap(input) ? thinkRange : thinkTime),
+    "How long the VU pauses: a duration with a unit, `{ min, max }` for a uniformly random pause, or a template " +
+      "such as `{{ wait }}s`. The iteration fails if the template gives no duration with a unit.",
+    [thinkTime, thinkRange, thinkTemplate],
+    (input) => (isMap(input) ? thinkRange : String(input).includes("{{") ? thinkTemplate : thinkTime),
   ),
 });
 

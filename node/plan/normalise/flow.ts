@@ -70,8 +70,12 @@ const CONTROL: Readonly<Record<NonNullable<ReturnType<typeof controlKeyOf>>, Rea
   fail: (written) => ({ kind: "fail", reason: written["fail"] as string }),
 };
 
-function think({ think: written }: Written, path: Path, { problems, isValid }: FlowContext): Step | null {
+function think({ think: written }: Written, path: Path, { problems, isValid, variables }: FlowContext): Step | null {
   if (!isValid(path)) return null;
+  if (typeof written === "string" && written.includes("{{")) {
+    variables.checkTemplates([[[...path, "think"], written]], false);
+    return { kind: "think", minMs: 0, maxMs: 0, template: written };
+  }
   const [minMs, maxMs] = (isMap(written) ? [written["min"], written["max"]] : [written, written]).map((each) =>
     ms(each, 0),
   );

@@ -29,6 +29,7 @@ export function* newSyntaxOf(document: Written): Generator<string> {
   for (const [, step] of writtenSteps(document)) {
     yield* present(step, OF_STEP);
     if ([step["body"], step["send"], "publish" in step ? step["message"] : null].some(isMap)) yield "a binary payload";
+    if (typeof step["think"] === "string" && step["think"].includes("{{")) yield "a variable in a pause";
     yield* ofChecks((step["expect"] ?? {}) as Written);
     for (const capture of Object.values(step["capture"] ?? {}) as Written[]) {
       yield* present(capture, OF_CAPTURE).map((key) => `${key} in a capture`);

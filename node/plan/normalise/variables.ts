@@ -134,10 +134,12 @@ export class KnownVariables {
     if (this.#has(name) || this.#loops.some((later) => later.has(name))) return;
     // The search for a hint reads every variable, so it is skipped for the errors that are only counted.
     const hint = problems.length < LIMITS.diagnostics ? didYouMean(name, this.#known) : "";
+    const isCondition = ["if", "while", "until"].includes(String(path.at(-1)));
+    const quotes = isCondition && hint === "" ? `; as text it needs quotes: '${name}'` : "";
     const list = [...this.#known.values().take(20)].join(", ");
     problems.push({
       path,
-      message: `uses {{ ${name} }}, which no earlier step captures and no data table defines${hint}; the known variables are ${list}`,
+      message: `uses {{ ${name} }}, which no earlier step captures and no data table defines${hint}; the known variables are ${list}${quotes}`,
     });
   }
 }

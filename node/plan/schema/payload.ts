@@ -45,7 +45,11 @@ const SOURCES = {
   base64: encoded("base64", "The bytes in Base64, as a template. Blanks are ignored."),
 };
 
-export const BYTES = struct("Bytes: exactly one of file, hex, base64.", SOURCES, exactlyOne(Object.keys(SOURCES)));
+export const BYTES = struct("Bytes: exactly one of file, hex, base64.", SOURCES, (input) =>
+  Object.keys(input).length === 0 || Object.keys(SOURCES).some((key) => key in input)
+    ? exactlyOne(Object.keys(SOURCES))(input)
+    : ["must be text, or have exactly one of file, hex, base64; an HTTP request sends an object with json or form"],
+);
 
 export const BODY_FILE = file("The path of a file, relative to the plan, whose bytes are sent unchanged.");
 

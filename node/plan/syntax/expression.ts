@@ -72,7 +72,7 @@ class Parser {
   }
 
   unexpected(wanted: string): Mistake {
-    if (this.token === "=") return new Mistake("= is not an operator; compare with == or !=");
+    if (this.token === "=") return new Mistake("= and === are not operators; compare with == or !=");
     if (this.token === "'" || this.token === '"') return new Mistake(`the quote ${this.token} is not closed`);
     const found = this.token === "" || this.token === "}}" ? "nothing follows" : `${this.token.slice(0, 40)} follows`;
     return new Mistake(`${wanted} is expected, but ${found}`);

@@ -6,6 +6,31 @@ export function didYouMean(word: string, known: Iterable<string>): string {
   return near === null ? "" : ` (did you mean ${near}?)`;
 }
 
+/** Maps the keys of k6, Artillery, Locust and HTTP libraries to the key that does the same in a plan. */
+const HABITS: ReadonlyMap<string, string> = new Map([
+  ["params", "query"],
+  ["qs", "query"],
+  ["check", "expect"],
+  ["checks", "expect"],
+  ["assert", "expect"],
+  ["extract", "capture"],
+  ["formData", "multipart"],
+  ["files", "multipart"],
+  ["then", "flow"],
+  ["steps", "flow"],
+  ["tasks", "flow"],
+  ["users", "vus"],
+]);
+
+/** Returns a hint like that of `didYouMean` for a key of another tool, or an empty string. */
+export function hintForHabit(word: string, known: readonly string[]): string {
+  // A step without a known key is read as a request, whose keys do not include `think`.
+  if (["sleep", "wait", "pause"].includes(word) && known.includes("get"))
+    return " (a pause is a step such as think: 1s)";
+  const key = HABITS.get(word);
+  return key !== undefined && known.includes(key) ? ` (did you mean ${key}?)` : "";
+}
+
 /** Returns the known word with the smallest edit distance, or null if more than a third of the letters would change. */
 export function nearest(word: string, known: Iterable<string>): string | null {
   if (word.length > 64) return null;

@@ -1,5 +1,5 @@
 // Warns about values that are valid but were probably written by mistake: durations without a unit, tags that
-// never repeat, and environment variables that were not substituted.
+// never repeat, bodies in the syntax of other tools, and environment variables that were not substituted.
 
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -24,7 +24,7 @@ export const DURATION_PATHS: readonly string[] = [
 ];
 
 /** These places are in every step, wherever it is nested. */
-export const STEP_DURATION_PATHS: readonly string[] = ["timeout", "expect.maxDuration"];
+export const STEP_DURATION_PATHS: readonly string[] = ["timeout", "expect.maxDuration", "until.duration"];
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -52,6 +52,20 @@ export function* uniqueTags(document: Values): Generator<Problem> {
       path,
       message: `uses {{ ${variable} }}, which never repeats, so most of its values will be summed as __other__`,
     };
+  }
+}
+
+/** Finds the habits of other tools that send something else in a plan. */
+export function* mistakenBodies(document: Values): Generator<Problem> {
+  for (const [path, value] of matching(document, [], ["json"])) {
+    if (typeof value !== "string" || !/^\s*(?:\{\s*"|\[\s*\{)/.test(value)) continue;
+    const message =
+      "is text, so it is sent as one JSON string; leave out the quotes around it, or use body with a content-type header";
+    yield { path, message };
+  }
+  for (const [path, value] of matching(document, [], ["body", "multipart.*"])) {
+    const file = typeof value === "string" ? /^@([\w./\\-]{1,200}\.\w{1,5})$/.exec(value)?.[1] : undefined;
+    if (file !== undefined) yield { path, message: `is sent as this text; to send the file, write { file: ${file} }` };
   }
 }
 

@@ -46,6 +46,15 @@ describe("loading a script", { concurrency: 3 }, () => {
     assert.equal(one.document, two.document);
   });
 
+  it("keeps an agent from publishing a plan that has a value of its own pod", async () => {
+    const file = scriptFile("export default () => [__ENV.HOSTNAME, __ENV.A];");
+    const io = ioOf({ ...SYSTEM, HOSTNAME: "pod-1" });
+    await assert.rejects(loadScript(file, {}, io, { isConfined: true }), /__ENV.HOSTNAME, which differs/);
+    const { plan } = await loadScript(file, { env: ["HOSTNAME=all"] }, io, { isConfined: true });
+    assert.deepEqual(plan.script.env, { A: "a", HOSTNAME: "all" });
+    assert.match(io.text, /takes A from this agent's environment/);
+  });
+
   for (const [what, source, exitCode, text, options] of [
     ["an exception", `${MAIN}\nnull.x;`, 107, /TypeError.*test\.js:2/s],
     ["a missing file", `${MAIN} open("no.csv");`, 107, /no\.csv cannot be opened/],

@@ -234,3 +234,25 @@ test("a loop sends nothing while the lease has lapsed", async () => {
   assert.equal(sent.paths().length, 3);
   iteration.interrupt();
 });
+
+test("a pause takes its length from a variable, and fails the iteration if that has no unit", async () => {
+  const times = [];
+  const routes = { "/a": () => (times.push(performance.now()), { wait: 0.15 }) };
+  const poll = get("/a", { capture: { wait: { json: "$.wait" } } });
+  const flow = [poll, { think: "{{ wait }}s" }, get("/a"), { think: "{{ wait }}" }, get("/never")];
+  const { urls, failed } = await journey(flow, { routes });
+  assert.deepEqual(urls, ["/a", "/a"]);
+  assert.ok(times[1] - times[0] > 100);
+  assert.deepEqual(failed, ["1 think: {{ wait }} does not give a duration with a unit, such as 2s"]);
+});
+
+test("a list variable under query repeats the name of its parameter", async () => {
+  const flow = [
+    { set: { ids: [1, "a&b"], none: [] } },
+    get("/a?x=1", { query: { none: "{{ none }}", id: "{{ ids }}", all: "{{ ids | join(',') }}", n: "n{{ vu }}" } }),
+    get("/b", { query: { none: "{{ none }}" } }),
+    get("/c", { query: { ids: "{{ ids | json }}" } }),
+  ];
+  const { urls } = await journey(flow);
+  assert.deepEqual(urls, ["/a?x=1&id=1&id=a%26b&all=1%2Ca%26b&n=n0", "/b", "/c?ids=%5B1%2C%22a%26b%22%5D"]);
+});

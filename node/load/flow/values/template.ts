@@ -82,7 +82,7 @@ function compilePlaceholder(part: Placeholder, scope: Scope, escape: ReturnType<
   );
 }
 
-function readerOf(part: Placeholder, scope: Scope): Reader {
+export function readerOf(part: Placeholder, scope: Scope): Reader {
   return "variable" in part ? scope.reader(part.variable) : expressions().compileExpression(part.expression, scope);
 }
 
