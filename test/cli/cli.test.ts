@@ -147,6 +147,7 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
     104,
     /--vus and --rate cannot be used together/,
   ],
+  ["a URL without its scheme", ["run", "localhost:1/x", "-n", "1"], 104, /Put http:\/\/ or https:\/\/ before it/],
   ["--connections with a plan", ["run", plan, "--connections", "1"], 104, /--connections is only for a URL/],
   [
     "--rate with a plan of two arrival-rate scenarios",

@@ -1,6 +1,7 @@
 // Loads what a command was given to run, which is a URL, a plan, an Artillery file or a k6 script, and applies the
 // command's flags to it.
 
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
@@ -55,6 +56,9 @@ const FLAG_OF_KEY = new Map([
   ["subscribe", "the URL's path"],
 ]);
 
+/** Matches `localhost` or a host with a port, which curl and other tools take for a URL. */
+const WITHOUT_SCHEME = /^(?:localhost|[\w.-]{2,}:\d{1,5})(?:[/?]|$)/;
+
 /**
  * Prints the warnings of the source. An agent that loads its --publish source sets `isAgent`.
  * @throws PlanError; LoadswarmError for a flag, a file or a script at fault
@@ -62,6 +66,12 @@ const FLAG_OF_KEY = new Map([
 export async function loadSource(source: string, values: SourceValues, io: Io, isAgent = false): Promise<LoadedPlan> {
   checkLoadFlags(values);
   const url = urlOf(source);
+  if (WITHOUT_SCHEME.test(source) && !existsSync(source))
+    throw new LoadswarmError(
+      "USAGE",
+      `${maskUrl(source)} is neither a file nor a URL`,
+      "Put http:// or https:// before it.",
+    );
   if (url === null) refuseGiven([...URL_LOAD, ...REQUEST], values, `a URL, and ${maskUrl(source)} is not one`);
   if (url !== null || !isScriptFile(source))
     refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
