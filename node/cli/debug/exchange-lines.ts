@@ -40,9 +40,9 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
       return [`send ${bodyBytes} bytes to ${origin}`, []];
     default: {
       const { mqtt, settings, values } = request.message ?? {};
-      const fields = Object.entries(mqtt ?? { ...settings, ...values }).filter(
-        ([, value]) => typeof value !== "object",
-      );
+      const fields = Object.entries(
+        mqtt === undefined ? { ...settings, ...values } : { topic: values?.["topic"], ...(mqtt as object) },
+      ).filter(([, value]) => typeof value !== "object");
       return [`${method.toLowerCase()} to ${origin}${path}`, [...fields.flat().map(String), ...headers]];
     }
   }
