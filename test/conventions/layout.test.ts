@@ -108,6 +108,7 @@ const MAY_IMPORT: Record<string, string[]> = {
     "node/main.ts",
     "node/package/launcher.mjs",
     "node/cli/",
+    "test/support/",
   ],
   dashboards: [],
   examples: [],

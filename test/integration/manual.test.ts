@@ -7,7 +7,7 @@ import { it } from "node:test";
 import { FILES, read } from "../conventions/repository.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
 
-const PAGES = FILES.filter((file) => /^(README|docs\/[^/]+)\.md$/.test(file));
+const PAGES = FILES.filter((file) => /^(README|docs\/(protocols\/)?[^/]+)\.md$/.test(file));
 
 const blocksOf = (file: string, language: string) =>
   [...read(file).matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "gs"))].map(([, block]) => block!);
@@ -47,7 +47,7 @@ it("the README's plan is valid", async () => {
 });
 
 it("every example is valid", async () => {
-  const examples = FILES.filter((file) => /^examples\/[^/]+\.yaml$/.test(file));
+  const examples = FILES.filter((file) => /^examples\/(protocols\/)?[^/]+\.yaml$/.test(file));
   assert.ok(examples.length >= 6);
   for (const file of examples) assert.equal((await loadswarm("validate", file)).code, 0, file);
 });

@@ -5,6 +5,7 @@ import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
 import { threadsNeeded } from "../../load/vu-limit.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
+import { isForever } from "../../plan/syntax/forever.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { isHttpTarget } from "../../plan/syntax/url.ts";
 import type { Executor, Plan } from "../../plan/types.ts";
@@ -49,7 +50,9 @@ export function descriptionText(file: string, description: Description): string 
   const against = targets.length === 0 ? "" : ` against ${targets.join(", ")}`;
   const total = iterations === null ? "" : `, ${iterations} iterations`;
   const count = scenarios.length === 1 ? "1 scenario" : `${scenarios.length} scenarios`;
-  const lines = [`${file}: ok: ${name}${against}: ${count}${total} in ${formatDuration(lengthMs)}`];
+  const lines = [
+    `${file}: ok: ${name}${against}: ${count}${total} ${isForever(lengthMs) ? "until stopped" : `in ${formatDuration(lengthMs)}`}`,
+  ];
   const width = Math.max(...scenarios.map((scenario) => scenario.name.length));
   for (const scenario of scenarios)
     lines.push(`  ${scenario.name.padEnd(width)}  ${scenario.executor}: ${scenario.load}`);
@@ -61,7 +64,7 @@ export function descriptionText(file: string, description: Description): string 
 }
 
 function iterationsOf(executor: Executor): number | null {
-  if ("curve" in executor) return curveOf(executor).total;
+  if ("curve" in executor) return isForever(executorDurationMs(executor)) ? null : curveOf(executor).total;
   if (executor.kind === "shared-iterations") return executor.iterations;
   if (executor.kind === "per-vu-iterations") return executor.iterations * executor.vus;
   return null;
@@ -69,6 +72,7 @@ function iterationsOf(executor: Executor): number | null {
 
 function loadOf(executor: Executor): string {
   const lasts = formatDuration(executorDurationMs(executor));
+  const time = isForever(executorDurationMs(executor)) ? "until stopped" : `for ${lasts}`;
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate": {
@@ -78,13 +82,14 @@ function loadOf(executor: Executor): string {
         .filter((rate, i) => rate !== all[i - 1])
         .map(trim)
         .join(" -> ");
-      return `${rates}/s for ${lasts}, ${iterationsOf(executor)} iterations`;
+      const iterations = iterationsOf(executor);
+      return `${rates}/s ${time}${iterations === null ? "" : `, ${iterations} iterations`}`;
     }
     case "constant-vus":
-      return `${executor.vus} virtual users for ${lasts}`;
+      return `${executor.vus} virtual users ${time}`;
     case "ramping-vus": {
       const users = [executor.startVUs, ...executor.stages.map((stage) => stage.target)].join(" -> ");
-      return `${users} virtual users for ${lasts}`;
+      return `${users} virtual users ${time}`;
     }
     case "shared-iterations":
       return `${executor.iterations} iterations shared by ${executor.vus} virtual users, at most ${lasts}`;
