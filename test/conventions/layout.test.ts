@@ -87,6 +87,7 @@ const LAYERS: Record<string, string[]> = {
     "requests.ts",
     "schedule",
     "files.ts schema steps.ts",
+    "protobuf",
     "syntax",
     ".",
   ],
