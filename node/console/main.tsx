@@ -27,7 +27,8 @@ function Console(): VNode {
     if (document.activeElement === document.body && status !== null) main.current!.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);
-  const tab = (name: string, view: string) => ({ name, link: linkTo(view), isCurrent: route[0] === view });
+  const section = route[0] === "compare" ? "runs" : route[0];
+  const tab = (name: string, view: string) => ({ name, link: linkTo(view), isCurrent: section === view });
   return (
     <>
       <header>
@@ -74,6 +75,7 @@ function Disconnected({ error, status }: { error: ApiError; status: Status | nul
   return (
     <Notice tone="bad">
       The connection is lost: {error.message}. The console keeps trying.
+      {status?.members === 1 && " An agent that was started by “loadswarm run --ui” ends with its run."}
       {others.length > 0 && " Any other agent shows the same runs: "}
       {others.map(({ name, api }, i) => (
         <span key={api}>
@@ -96,7 +98,7 @@ function View({ route: [view, first, second], status }: { route: readonly string
 
 /** Goes to what the user most likely came for: the active run, or else the list of runs, or else the form. */
 function Home({ status }: { status: Status }): VNode {
-  const { value } = usePoll<{ runs: RunEntry[] }>("runs", 2000);
+  const { value } = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 2000);
   useEffect(() => {
     if (value === null) return;
     const active = value.runs.filter(isActive);

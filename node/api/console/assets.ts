@@ -39,7 +39,10 @@ async function bundle(): Promise<Map<string, Asset>> {
     format: "esm",
     target: "es2023",
     logLevel: "silent",
-    tsconfigRaw: { compilerOptions: { jsx: "react-jsx", jsxImportSource: "preact" } },
+    jsx: "automatic",
+    jsxImportSource: "preact",
+    // An installed package has no tsconfig.json for the console's own to extend.
+    tsconfigRaw: {},
   }).finally(stop);
   const entries = outputFiles.map(async ({ path, contents }) => {
     const plain = Buffer.from(contents);

@@ -87,7 +87,7 @@ export function Chart(props: ChartProps): VNode {
 function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
   const { lines, format, isInteger } = props();
   const grid = { stroke: colourOf("line"), width: 1 };
-  const axis = { stroke: colourOf("faint"), grid, ticks: { show: false }, font: "12px system-ui, sans-serif" };
+  const axis = { stroke: colourOf("faint"), grid, ticks: { show: false }, gap: 8, font: "12px system-ui, sans-serif" };
   const wholeSteps = [1, 2, 5].flatMap((step) => Array.from({ length: 10 }, (_, power) => step * 10 ** power));
   // Without a cursor, the legend shows the newest values.
   const shown = (plot: uPlot, series: number, index: number | null) => plot.data[series]?.at(index ?? -1) ?? null;

@@ -16,11 +16,12 @@ export interface Polled<T> {
   refresh(): void;
 }
 
-/** Polls `path`, except while the tab is hidden. `isAtRest` tells a value that is not expected to change. */
-export function usePoll<T>(path: string, intervalMs: number, isAtRest?: (value: T) => boolean): Polled<T> {
+/** Polls `path` unless it is null or the tab is hidden. `isAtRest` tells a value that is not expected to change. */
+export function usePoll<T>(path: string | null, intervalMs: number, isAtRest?: (value: T) => boolean): Polled<T> {
   const [state, setState] = useState<Omit<Polled<T>, "refresh"> & { path?: string }>({ value: null, error: null });
   const refresh = useRef(() => {});
   useEffect(() => {
+    if (path === null) return undefined;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let value: T | null = null;
     let [turn, delayMs, lastText] = [0, intervalMs, ""];

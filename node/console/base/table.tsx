@@ -122,7 +122,7 @@ function Row<T>({ row, columns }: { row: T; columns: readonly Column<T>[] }): VN
   return (
     <tr>
       {columns.map(({ title, kind, value, cell }) => (
-        <td key={title} class={kind}>
+        <td key={title} class={kind} data-title={title}>
           {cell?.(row) ?? plain(value(row))}
         </td>
       ))}

@@ -70,7 +70,7 @@ function chartsOf(points: readonly SeriesPoint[]): Omit<ChartProps, "atS">[] {
     },
     {
       title: "Response times",
-      lines: [...quantile("p50", "blue"), ...quantile("p95", "amber"), ...quantile("p99", "red")],
+      lines: [...quantile("p50", "blue"), ...quantile("p95", "amber"), ...quantile("p99", "purple")],
       format: duration,
     },
     {

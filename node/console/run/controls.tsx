@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Problem } from "../../common/console-api.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { trim } from "../../summary/format.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";
 
@@ -14,6 +15,13 @@ function scalesBy({ scenarios }: Summary): keyof typeof LABELS | null {
   const executors = Object.values(scenarios).map(({ executor }) => executor);
   const [hasRate, hasVus] = ["-arrival-rate", "-vus"].map((ending) => executors.some((one) => one.endsWith(ending)));
   return hasRate ? (hasVus ? "factor" : "rate") : hasVus ? "vus" : null;
+}
+
+function levelOf({ series, changes }: Summary, by: keyof typeof LABELS): string {
+  const level = { rate: series.at(-1)?.target, vus: series.at(-1)?.plannedVUs, factor: changes?.at(-1)?.factor ?? 1 }[
+    by
+  ];
+  return level === undefined ? "" : trim(level);
 }
 
 export function isPaused({ changes }: Summary): boolean {
@@ -48,7 +56,15 @@ export function Controls({ summary, changed }: { summary: Summary; changed(): vo
         {by !== null && (
           <>
             <label>
-              {LABELS[by]} <input name="level" type="number" min={0} step={by === "vus" ? 1 : "any"} required />
+              {LABELS[by]}{" "}
+              <input
+                name="level"
+                type="number"
+                placeholder={levelOf(summary, by)}
+                min={0}
+                step={by === "vus" ? 1 : "any"}
+                required
+              />
             </label>
             <button type="submit">Set</button>
             <button type="button" onClick={isPaused(summary) ? resume : () => scale("Pausing…", { factor: 0 })}>

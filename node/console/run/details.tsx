@@ -105,18 +105,22 @@ export function Metrics({ summary: { metrics, status, requests } }: { summary: S
     { name: "Received", text: bytes(requests.bytesReceived) },
     { name: "Sent", text: bytes(requests.bytesSent) },
   ];
-  const value: Column<{ text: string }> = { title: "Value", value: ({ text }) => text };
+  const value: Column<{ text: string }> = { title: "Value", kind: "text", value: ({ text }) => text };
+  const counts = (title: string, custom: boolean) => (
+    <Table
+      title={title}
+      rows={others.filter(({ name }) => isCustom(name) === custom)}
+      keyOf={nameOf}
+      columns={[NAME, { title: "Type", kind: "text", value: ({ type }) => type }, value]}
+    />
+  );
   const trendsOf = (custom: boolean) => trends.filter(({ name }) => isCustom(name) === custom);
   return (
     <>
       <Table title="Custom trends" rows={trendsOf(true)} keyOf={nameOf} columns={TREND_COLUMNS} />
-      <Table
-        title="Counters, gauges and rates"
-        rows={others}
-        keyOf={nameOf}
-        columns={[NAME, { title: "Type", kind: "text", value: ({ type }) => type }, value]}
-      />
+      {counts("Custom counters, gauges and rates", true)}
       <Table title="Times" rows={trendsOf(false)} keyOf={nameOf} columns={TREND_COLUMNS} />
+      {counts("Counters, gauges and rates", false)}
       <Table title="Responses" rows={traffic} keyOf={nameOf} columns={[NAME, value]} />
     </>
   );

@@ -16,14 +16,14 @@ const FORMATS = [
   ["markdown", "Markdown", "A short report for a pull request."],
 ] as const;
 
-export function Downloads({ summary }: { summary: Summary }): VNode {
+export function Downloads({ run, summary }: { run: string; summary: Summary }): VNode {
   return (
     <>
       {!hasEnded(summary) && <Notice>The run has not ended, so a download has the results so far.</Notice>}
       <ul class="downloads">
         {FORMATS.map(([format, name, purpose]) => (
           <li key={format} class="card">
-            <a href={urlOf(`${runPath(summary.run)}/download?format=${format}`)} download>
+            <a href={urlOf(`${runPath(run)}/download?format=${format}`)} download>
               {name}
             </a>
             <p class="faint">{purpose}</p>

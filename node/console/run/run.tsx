@@ -20,6 +20,7 @@ import { Logs } from "./logs.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
 import { Tiles } from "./tiles.tsx";
 
+/** `run` may differ from the id in the summary, because a stored run whose id was used again has a suffix. */
 export function Run({ run, tab = "charts", status }: { run: string; tab?: string | undefined; status: Status }) {
   const { value: summary, error, refresh } = usePoll<Summary>(runPath(run), 1000, hasEnded);
   const earlier = useEarlier(summary);
@@ -35,7 +36,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
     ["Logs", summary.script && <Logs run={run} />],
-    ["Download", <Downloads summary={summary} />],
+    ["Download", <Downloads run={run} summary={summary} />],
   ];
   const offered = views.filter(([, view]) => view !== undefined);
   const [current, view] = offered.find(([name]) => name.toLowerCase() === tab) ?? offered[0]!;
@@ -54,7 +55,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
       <Tiles summary={summary} />
-      <Warnings summary={summary} showsFailure={current !== "Failures"} />
+      <Warnings summary={summary} failuresLink={current === "Failures" ? null : linkTo("runs", run, "failures")} />
       <Tabs label="Details of the run" tabs={tabs} />
       {view}
     </>
@@ -87,9 +88,9 @@ function Title({ summary }: { summary: Summary }): VNode {
 }
 
 /** A change of the load is left out, because the charts mark it. */
-function Warnings({ summary, showsFailure }: { summary: Summary; showsFailure: boolean }): VNode | null {
+function Warnings({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode | null {
   const warnings = warningsOf(summary).filter(({ topic }) => topic !== "load changed");
-  const failure = showsFailure ? summary.failures?.[0] : undefined;
+  const failure = failuresLink === null ? undefined : summary.failures?.[0];
   if (warnings.length === 0 && failure === undefined) return null;
   return (
     <ul class="notice problems warn">
@@ -98,7 +99,7 @@ function Warnings({ summary, showsFailure }: { summary: Summary; showsFailure: b
       ))}
       {failure !== undefined && (
         <li>
-          Most failures: <a href={linkTo("runs", summary.run, "failures")}>{causeOf(failure)}</a> at {failure.name}
+          Most failures: <a href={failuresLink!}>{causeOf(failure)}</a> at {failure.name}
         </li>
       )}
     </ul>

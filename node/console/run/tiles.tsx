@@ -53,13 +53,13 @@ export function Tiles({ summary }: { summary: Summary }): VNode {
       />
       <Tile
         name="Users (VUs)"
-        value={orDash(isLive ? last && (last.vus ?? 0) : peakVus)}
+        value={orDash(isLive ? last && (last.vus ?? 0) : peakVus || null)}
         note={isLive ? `at most ${number(peakVus)} so far` : "at the peak"}
       />
       <Tile
         name="Agents"
         value={number(isLive ? (last?.agents ?? agents.planned) : agents.planned)}
-        note={trouble.filter(Boolean).join(", ") || "keeping up"}
+        note={trouble.filter(Boolean).join(", ") || (isLive ? "keeping up" : "kept up")}
         tone={trouble[0] !== "" || generator.verdict === "bottleneck" ? "bad" : trouble[1] === "" ? "" : "warn"}
       />
       <ThresholdTile summary={summary} />

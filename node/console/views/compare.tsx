@@ -59,8 +59,8 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
         <a href={linkTo("compare", runs[1], runs[0])}>Swap before and after</a>
       </div>
       <div class="charts">
-        <Side name="Before" summary={before} />
-        <Side name="After" summary={after} />
+        <Side name="Before" run={runs[0]} summary={before} />
+        <Side name="After" run={runs[1]} summary={after} />
       </div>
       {before.plan !== after.plan && <Notice tone="warn">These are runs of different plans.</Notice>}
       {!(hasEnded(before) && hasEnded(after)) && <Notice tone="warn">One of the runs has not ended.</Notice>}
@@ -78,8 +78,8 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
   );
 }
 
-function Side({ name, summary }: { name: string; summary: Summary }): VNode {
-  const { run, startedAt, durationSeconds, requests, agents } = summary;
+function Side({ name, run, summary }: { name: string; run: string; summary: Summary }): VNode {
+  const { startedAt, durationSeconds, requests, agents } = summary;
   const facts = [startedAt && dateText(startedAt), clock(durationSeconds), counted(requests.total, "request")];
   return (
     <section class="card side">

@@ -24,6 +24,9 @@ export interface RunEntry {
   readonly p95?: number;
 }
 
+/** The list begins with this many runs. The second number is the most that an agent lists. */
+const [FIRST_RUNS, MAX_RUNS] = [100, 5000];
+
 export const isActive = ({ state }: RunEntry): boolean => state === "scheduled" || state === "running";
 
 const outcomeText = (entry: RunEntry): string =>
@@ -58,7 +61,8 @@ const COLUMNS: Column<RunEntry>[] = [
 ];
 
 export function Runs(): VNode {
-  const { value, error } = usePoll<{ runs: RunEntry[] }>("runs", 2000);
+  const [limit, setLimit] = useState(FIRST_RUNS);
+  const { value, error } = usePoll<{ runs: RunEntry[] }>(`runs?limit=${limit}`, 3000);
   const [chosen, setChosen] = useState<readonly string[]>([]);
   useTitle("Runs");
   if (value === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
@@ -108,6 +112,11 @@ export function Runs(): VNode {
         keyOf={({ run }) => run}
         columns={[runs.length > 1 && choice, ...COLUMNS]}
       />
+      {runs.length >= limit && limit < MAX_RUNS && (
+        <button type="button" onClick={() => setLimit(MAX_RUNS)}>
+          Load older runs
+        </button>
+      )}
     </>
   );
 }

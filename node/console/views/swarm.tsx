@@ -2,15 +2,17 @@
 
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
-import type { GeneratorVerdict } from "../../core/summary-type.ts";
+import type { GeneratorVerdict, Summary } from "../../core/summary-type.ts";
 import { trim } from "../../summary/format.ts";
+import { runPath } from "../base/api.ts";
 import { useTitle } from "../base/browser.ts";
 import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
 import { counted, number } from "../base/words.ts";
+import type { RunEntry } from "./runs.tsx";
 
-/** An entry of GET /api/v1/members. */
+/** An entry of GET /api/v1/members. The load and the verdict are taken from the summary of a run. */
 interface Member {
   readonly id: string;
   readonly name: string;
@@ -54,32 +56,40 @@ const shareText = (share: number): string => `${trim(100 * share)}%`;
 const sum = (members: readonly Member[], of: (member: Member) => number) => members.reduce((a, b) => a + of(b), 0);
 const unreachableIn = (members: readonly Member[]) => sum(members, ({ state }) => Number(state === "unreachable"));
 
-function meanLoad(members: readonly Member[]): number | null {
-  const known = members.filter(({ load }) => load !== undefined);
-  return known.length === 0 ? null : sum(known, ({ load }) => load!) / known.length;
+function highestLoad(members: readonly Member[]): number | null {
+  const known = members.flatMap(({ load }) => load ?? []);
+  return known.length === 0 ? null : Math.max(...known);
 }
 
-function loadColumn<T>(value: (row: T) => number | null): Column<T> {
+function loadColumn<T>(title: string, value: (row: T) => number | null): Column<T> {
   const bar = (load: number) => (
     <Bar fraction={load} text={`${Math.round(100 * load)}%`} tone={load > 0.8 ? "warn" : ""} />
   );
-  return { title: "Load", value, cell: (row) => (value(row) === null ? null : bar(value(row)!)) };
+  return { title, value, cell: (row) => (value(row) === null ? null : bar(value(row)!)) };
 }
 
 export function Swarm(): VNode {
   const { value, error } = usePoll<Members>("members", 2000);
+  const runs = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 3000).value?.runs;
+  const running = runs?.find(({ state }) => state === "running");
+  const loads = usePoll<Summary>(running === undefined ? null : runPath(running.run), 2000).value?.members;
   useTitle("Swarm");
-  // Thousands of squares are compared again only when the members have changed.
-  const view = useMemo(() => value && <Overview {...value} />, [value]);
+  // Thousands of squares are compared again only when the members or their loads have changed.
+  const view = useMemo(() => {
+    const byId = new Map(loads?.map((entry) => [entry.id, entry]));
+    return value && <Overview {...value} members={value.members.map((one) => ({ ...one, ...byId.get(one.id) }))} />;
+  }, [value, loads]);
   return view ?? (error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />);
 }
 
 function Overview({ self, quorum, members: unsorted }: Members): VNode {
   const { compare } = new Intl.Collator("en", { numeric: true });
   const rank = (member: Member) => RANKS.indexOf(conditionOf(member));
-  const members = unsorted.toSorted((a, b) => rank(a) - rank(b) || compare(a.name, b.name));
+  const known = ({ load }: Member) => Number(load !== undefined);
+  const members = unsorted.toSorted((a, b) => rank(a) - rank(b) || known(b) - known(a) || compare(a.name, b.name));
   const zones = [...Map.groupBy(members, ({ zone }) => zone || "no zone")].sort(([a], [b]) => compare(a, b));
-  const [unreachable, load] = [unreachableIn(members), meanLoad(members)];
+  const [unreachable, load] = [unreachableIn(members), highestLoad(members)];
+  const measured = sum(members, known);
   const badge = (member: Member) => <Badge text={conditionOf(member)} tone={CONDITIONS[conditionOf(member)]} />;
   return (
     <>
@@ -100,7 +110,11 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
           tone={quorum ? "good" : "bad"}
         />
         <Tile name="Load threads" value={number(sum(members, ({ weight }) => weight))} note="in the whole swarm" />
-        <Tile name="Load" value={load === null ? "–" : `${Math.round(100 * load)}%`} note="mean of the agents" />
+        <Tile
+          name="Highest load"
+          value={load === null ? "–" : `${Math.round(100 * load)}%`}
+          note={load === null ? "measured during a run" : `known for ${counted(measured, "agent")}`}
+        />
       </dl>
       {members.length >= MIN_MAPPED && <Squares zones={zones} isDense={members.length > MAX_LARGE_SQUARES} />}
       {zones.length > 1 && <Zones zones={zones} />}
@@ -114,7 +128,7 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
           { title: "State", kind: "text", value: conditionOf, cell: badge },
           { title: "Threads", value: ({ weight }) => weight },
           figures("Share", ({ share }) => share, shareText),
-          loadColumn(({ load }) => load ?? null),
+          loadColumn("Load", ({ load }) => load ?? null),
         ]}
       />
     </>
@@ -134,7 +148,7 @@ function Zones({ zones }: { zones: readonly Zone[] }): VNode {
         { title: "Agents", value: ([, members]) => members.length },
         { title: "Unreachable", value: ([, members]) => unreachableIn(members) },
         figures("Share", ([, members]) => sum(members, ({ share }) => share), shareText),
-        loadColumn(([, members]) => meanLoad(members)),
+        loadColumn("Highest load", ([, members]) => highestLoad(members)),
       ]}
     />
   );

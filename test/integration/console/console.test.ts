@@ -120,6 +120,13 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await page.getByText("scaled to 4 × the plan").waitFor();
   });
 
+  it("shows the share and the load of each agent", async () => {
+    await follow(page, "Swarm");
+    await page.getByText("known for 3 agents").waitFor();
+    await page.getByRole("row", { name: /^three .* alive 1 33.33% \d+%$/ }).waitFor();
+    await page.goBack();
+  });
+
   it("shows a killed agent, and reconnects by itself", async () => {
     agents[2].kill();
     isServiceDown = true;
