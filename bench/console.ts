@@ -61,8 +61,11 @@ async function startSwarm(processes: AgentProcesses, state: string, target: stri
 
 async function untilCharts(page: Page, url: string): Promise<number> {
   await page.goto(url, { waitUntil: "commit" });
-  const drawn = await page.waitForFunction("document.querySelector('.chart canvas') && performance.now()");
-  return Math.round((await drawn.jsonValue()) as number);
+  // The page's content security policy forbids the `eval` on which `waitForFunction` relies.
+  return page.evaluate(`new Promise(function check(resolve) {
+    if (document.querySelector(".chart canvas")) resolve(Math.round(performance.now()));
+    else setTimeout(check, 10, resolve);
+  })`);
 }
 
 /** Each page has an empty cache. For the first one, the agent also bundles the console. */
