@@ -159,8 +159,8 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     assert.ok(received.length - summary.requests.total <= summary.iterations.lost + summary.requests.unanswered);
     await follow(other, "Statistics");
     await other
-      .locator("tfoot")
-      .getByRole("cell", { name: summary.requests.total.toLocaleString("en"), exact: true })
+      .locator("tfoot [data-title=Requests]")
+      .getByText(summary.requests.total.toLocaleString("en"), { exact: true })
       .waitFor();
     await assertAccessible(other);
     assert.equal(await other.evaluate("document.documentElement.scrollWidth"), 380, "the page fits a phone");
