@@ -9,7 +9,7 @@ scenarios:
     executor: constant-arrival-rate
     rate: 20/s
     duration: 30s
-    http: { streams: 100 }
+    http: { version: 2, streams: 100 }
     flow:
       - grpc: routeguide.RouteGuide/GetFeature
         message: { latitude: 409146138, longitude: -746188906 }

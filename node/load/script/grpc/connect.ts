@@ -47,7 +47,7 @@ class Opening extends ChannelCall {
 /** Resolves to the reflected methods, to null without `reflect`, or to the reason of a failure. */
 export async function connect(channel: Channel): Promise<Definitions | string | null> {
   if (!channel.params.reflect) {
-    const exchange = await new Opening(channel, null).run("/");
+    const exchange = await new Opening(channel, null).run("/(connect)");
     return exchange.error === null ? null : exchange.reason();
   }
   const library = libraryOf(channel.vu.script);

@@ -24,12 +24,15 @@ export default (swarm: Swarm) => {
       { grpc: "test.Test/Count", message: { number: 3 }, expect: { messages: 3 } },
       { grpc: "test.Test/Chat", stream: { repeat: 2, awaitReply: true } },
     ];
-    const load = { executor: "constant-arrival-rate", rate: 15, duration: "2s" };
+    const load = { executor: "per-vu-iterations", vus: 6, iterations: 5 };
     const summary = await swarm.run(plan("count", server.origin, load, flow, { reflect: true }));
     const { requests, metrics, agents, iterations } = summary;
     const { calls, sent, received, reflections } = await server.counts();
     assert.deepEqual([failuresOf(summary), agents.reported], [[], 3]);
-    assert.ok(iterations.completed > 0 && reflections <= 3, `${reflections} reflections`);
+    assert.ok(
+      iterations.completed === 30 && reflections <= 3,
+      `${iterations.completed} iterations, ${reflections} reflections`,
+    );
     assert.deepEqual([calls, sent], [requests.total, metrics.grpc_streams_msgs_received.count]);
     // The server does not count the request of Count as a message of a stream.
     assert.equal(received + iterations.completed, metrics.grpc_streams_msgs_sent.count);
