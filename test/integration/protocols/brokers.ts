@@ -29,7 +29,7 @@ export function times(iterations: number, flow: object[], more = {}) {
 }
 
 /** Returns each distinct error of the steps that failed, by their names. */
-export function errorsOf({ failures }): Record<string, string> {
+function errorsOf({ failures }): Record<string, string> {
   const byName = Object.entries(Object.groupBy(failures, ({ name }) => name));
   return Object.fromEntries(byName.map(([name, all]) => [name, all.map((f) => `${f.kind}: ${f.reason}`).join(" | ")]));
 }
@@ -42,34 +42,49 @@ export function assertErrors(summary, expected: Record<string, RegExp>): void {
     assert.match(errors[name], pattern, `${name}: ${errors[name]}`);
 }
 
-/** Runs the one-liner for 20 messages of 100 bytes over two connections, and returns how many it sent. */
-export async function runOneLiner(broker: BrokerProcess, url: string, ...flags: string[]): Promise<number> {
-  const load = ["--connections", "2", "--rate-per-connection", "10", "--payload-size", "100", "--duration", "1s"];
-  const summary = await runAlone(broker, [url, ...load, ...flags]);
+/** Runs the one-liner for 20 messages of 100 bytes over two connections. */
+export async function runOneLiner(broker: BrokerProcess, url: string, ...flags: string[]): Promise<void> {
+  const summary = await runAlone(broker, [url, "--vus", "2", "--requests", "20", "--payload-size", "100", ...flags]);
   assertErrors(summary, {});
-  // A busy machine may drop some of the twenty.
-  assert.equal(summary.iterations.scheduled, 20);
-  assert.ok(summary.requests.total > 0);
-  return summary.requests.total;
+  assert.equal(summary.requests.total, 20);
 }
 
-/** The subscribers of the three agents get this long to subscribe before the first message, and to read the last. */
-const MARGIN_SECONDS = 5;
+/**
+ * Starts a target through which VUs wait for each other. It answers the requests for a path such as `/ready/9` once
+ * that many have arrived.
+ */
+function startBarriers() {
+  const waiting = {};
+  return startTarget(({ url }, response) => {
+    const responses = (waiting[url] ??= []);
+    if (responses.push(response) === Number(url.split("/").at(-1))) for (const each of responses) each.end();
+  });
+}
 
-/** Returns scenarios in which three subscribers listen while six VUs publish 20 messages each. */
-export function publishersAndSubscribers(publish: object, subscribe: object, settings: object) {
-  const duration = `${2 * MARGIN_SECONDS + 1}s`;
+/** Returns scenarios in which the publishers run their flow once, while the subscribers certainly listen. */
+function whileSubscribed(subscribers: number, subscribe: object, publishers: number, flow: object[], more = {}) {
+  const once = { executor: "per-vu-iterations", iterations: 1, ...more };
+  const barrier = (name, role) => ({
+    get: `/${name}/${subscribers + publishers}`,
+    name: `${role} ${name}`,
+    timeout: "2m",
+  });
   return {
-    subscribers: { executor: "constant-vus", vus: 3, duration, ...settings, flow: [subscribe] },
-    publishers: {
-      executor: "per-vu-iterations",
-      vus: 6,
-      iterations: 20,
-      startTime: `${MARGIN_SECONDS}s`,
-      ...settings,
-      flow: [{ ...publish, name: "publish", size: 200 }],
+    subscribers: {
+      ...once,
+      vus: subscribers,
+      flow: [subscribe, barrier("ready", "sub"), barrier("done", "sub"), { think: "3s" }],
     },
+    publishers: { ...once, vus: publishers, flow: [barrier("ready", "pub"), ...flow, barrier("done", "pub")] },
   };
+}
+
+/** Has six VUs publish 20 messages each on the swarm while three subscribers listen, and returns the summary. */
+export async function runOnSwarm(swarm, name: string, { url }, publish: object, subscribe: object, settings = {}) {
+  await using barriers = await startBarriers();
+  const flow = [{ loop: { count: 20 }, flow: [{ ...publish, name: "publish", size: 200 }] }];
+  const scenarios = whileSubscribed(3, subscribe, 6, flow, settings);
+  return await swarm.run({ name, target: [url, barriers.url], scenarios });
 }
 
 export function assertDelivered(summary, received: number): void {

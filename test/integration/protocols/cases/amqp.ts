@@ -22,15 +22,10 @@ async function countsOnThreeAgents(rabbit, swarm) {
   await rabbit.create("copy");
   await rabbit.withChannel((channel) => channel.bindQueue("copy", "amq.topic", "#"));
   const exchange = "amq.topic";
-  const fanned = shared.publishersAndSubscribers(
-    { publish: "swarm.{{ vu }}", exchange },
-    { subscribe: "swarm.*", exchange },
-    login,
-  );
-  const queue = shared.publishersAndSubscribers({ publish: "work" }, { subscribe: "work", declare: true }, login);
+  const run = (name, publish, subscribe) => shared.runOnSwarm(swarm, name, rabbit, publish, subscribe, login);
   const [toAll, toOne] = await Promise.all([
-    swarm.run({ name: "amqp-topic", target: rabbit.url, scenarios: fanned }),
-    swarm.run({ name: "amqp-queue", target: rabbit.url, scenarios: queue }),
+    run("amqp-topic", { publish: "swarm.{{ vu }}", exchange }, { subscribe: "swarm.*", exchange }),
+    run("amqp-queue", { publish: "work" }, { subscribe: "work", declare: true }),
   ]);
   shared.assertDelivered(toAll, 3 * 120);
   shared.assertDelivered(toOne, 120);
@@ -84,9 +79,9 @@ async function acknowledges(rabbit) {
 }
 
 async function runsOneLiner(rabbit) {
-  const sent = await shared.runOneLiner(rabbit, `${rabbit.url}/devices?declare=true`, ...shared.LOGIN_FLAGS);
+  await shared.runOneLiner(rabbit, `${rabbit.url}/devices?declare=true`, ...shared.LOGIN_FLAGS);
   const sizes = (await drain(rabbit, "devices")).map(({ content }) => content.length);
-  assert.deepEqual(sizes, Array(sent).fill(100));
+  assert.deepEqual(sizes, Array(20).fill(100));
 }
 
 export default (swarm) => {

@@ -39,8 +39,10 @@ async function startRelay(host, port, toPort) {
 
 async function countsOnThreeAgents(kafka, swarm) {
   await kafka.create("swarm");
-  const scenarios = shared.publishersAndSubscribers({ publish: "swarm" }, { subscribe: "swarm" }, {});
-  shared.assertDelivered(await swarm.run({ name: "kafka", target: kafka.url, scenarios }), 3 * 120);
+  shared.assertDelivered(
+    await shared.runOnSwarm(swarm, "kafka", kafka, { publish: "swarm" }, { subscribe: "swarm" }),
+    3 * 120,
+  );
   assert.equal(await kafka.count("swarm"), 120);
 }
 
@@ -103,19 +105,26 @@ async function resumesAfterLostConnection(kafka) {
   await kafka.create("resumed");
   using relay = await startRelay("127.0.0.1", 0, Number(new URL(kafka.renamedUrl).port));
   await using control = await startTarget((_, response) => (relay.cut(), response.end()));
-  const publish = { publish: "resumed", size: 64, to: kafka.url };
+  const publish = (name) => ({ loop: { count: 5 }, flow: [{ publish: "resumed", size: 64, to: kafka.url, name }] });
+  const subscribe = (name) => ({ subscribe: "resumed", name });
+  // The second five records are written while the VU has no subscription.
+  const flow = [
+    subscribe("first"),
+    publish("before"),
+    { get: "/cut" },
+    publish("during"),
+    { think: "500ms" },
+    subscribe("again"),
+    { think: "3s" },
+  ];
   const summary = await runAlone(kafka, {
     target: [kafka.renamedUrl, kafka.url, control.url],
     hosts: { "kafka.test": `127.0.0.1:${relay.port}` },
-    scenarios: {
-      subscriber: { executor: "constant-vus", vus: 1, duration: "8s", flow: [{ subscribe: "resumed" }] },
-      publisher: times(1, [{ ...publish, name: "before" }, { get: "/cut" }, { loop: { count: 9 }, flow: [publish] }], {
-        startTime: "3s",
-      }),
-    },
+    scenarios: { only: times(1, flow) },
   });
-  assert.ok(relay.sockets.length >= 4, "the subscriber has connected twice");
-  assert.deepEqual([summary.metrics.messages_received.count, await kafka.count("resumed")], [10, 10]);
+  const { steps, metrics } = summary;
+  assertErrors(summary, {});
+  assert.deepEqual([steps.again.requests, metrics.messages_received.count, await kafka.count("resumed")], [1, 10, 10]);
 }
 
 async function holdsBackWithoutLease(kafka, t) {
@@ -136,10 +145,10 @@ async function holdsBackWithoutLease(kafka, t) {
 
 async function runsOneLiner(kafka) {
   await kafka.create("devices");
-  const sent = await shared.runOneLiner(kafka, `${kafka.url}/devices`);
-  assert.equal(await kafka.count("devices"), sent);
-  const sizes = (await read(kafka, "devices", sent)).map(({ value }) => value.length);
-  assert.deepEqual(sizes, Array(sent).fill(100));
+  await shared.runOneLiner(kafka, `${kafka.url}/devices`);
+  assert.equal(await kafka.count("devices"), 20);
+  const sizes = (await read(kafka, "devices", 20)).map(({ value }) => value.length);
+  assert.deepEqual(sizes, Array(20).fill(100));
 }
 
 export default (swarm) => {

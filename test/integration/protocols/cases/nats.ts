@@ -13,8 +13,10 @@ const login = { nats: LOGIN };
 async function countsOnThreeAgents(nats, swarm) {
   await nats.create("swarm");
   const publish = { publish: "swarm.{{ vu }}", ack: "jetstream" };
-  const scenarios = shared.publishersAndSubscribers(publish, { subscribe: "swarm.*" }, login);
-  shared.assertDelivered(await swarm.run({ name: "nats", target: nats.url, scenarios }), 3 * 120);
+  shared.assertDelivered(
+    await shared.runOnSwarm(swarm, "nats", nats, publish, { subscribe: "swarm.*" }, login),
+    3 * 120,
+  );
   assert.equal(await nats.count("swarm"), 120);
 }
 
@@ -79,9 +81,9 @@ async function runsOneLiner(nats) {
   const sizes = [];
   client.subscribe("devices", { callback: (_, { data }) => sizes.push(data.length) });
   await client.flush();
-  const sent = await shared.runOneLiner(nats, `${nats.url}/devices`, "--ack", "flush", ...shared.LOGIN_FLAGS);
+  await shared.runOneLiner(nats, `${nats.url}/devices`, "--ack", "flush", ...shared.LOGIN_FLAGS);
   await client.flush();
-  assert.deepEqual(sizes, Array(sent).fill(100));
+  assert.deepEqual(sizes, Array(20).fill(100));
 }
 
 async function logsInWithKeys(t) {

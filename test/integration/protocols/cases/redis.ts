@@ -62,11 +62,11 @@ async function readsReplies(redis) {
 }
 
 async function runsOneLiner(redis) {
-  const [published, pushed] = await Promise.all([
+  await Promise.all([
     shared.runOneLiner(redis, `${redis.url}/devices`, ...shared.LOGIN_FLAGS),
     shared.runOneLiner(redis, `${redis.url}/log?command=APPEND`, ...shared.LOGIN_FLAGS),
   ]);
-  assert.deepEqual([redis.calls("publish"), Number(redis.call("STRLEN", "log"))], [published, pushed * 100]);
+  assert.deepEqual([redis.calls("publish"), Number(redis.call("STRLEN", "log"))], [20, 20 * 100]);
 }
 
 async function survivesFaults(redis) {
