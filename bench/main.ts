@@ -33,12 +33,15 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   start [COMMAND]  Measure the time from \`run URL\` to its first request, for this checkout or an installed command.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
-  ws, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, and measure idle connections.
+  ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
+  console     Measure the size of the console, the time until its charts appear, and what it costs its agent.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
 /** These benchmarks are loaded on demand, because each brings a client library. */
-const PROTOCOLS: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean> }>>> = {
+const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean> }>>> = {
   ws: () => import("./protocols/ws.ts"),
+  grpc: () => import("./protocols/grpc.ts"),
+  console: () => import("./console.ts"),
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
 };
@@ -70,8 +73,8 @@ else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 :
 else if (what === "receiver") await runReceiver();
 else if (what === "start") await runStart(file);
 else if (what === "data") process.exitCode = (await runData()) ? 0 : 1;
-else if (Object.hasOwn(PROTOCOLS, what))
-  process.exitCode = (await (await PROTOCOLS[what]!()).run(process.argv.slice(3))) ? 0 : 1;
+else if (Object.hasOwn(ON_DEMAND, what))
+  process.exitCode = (await (await ON_DEMAND[what]!()).run(process.argv.slice(3))) ? 0 : 1;
 else if (what === "figures") await printFigures();
 else {
   console.error(USAGE);

@@ -429,7 +429,11 @@ export class Agent {
     const nowMs = this.#clock.nowMs();
     const factor = factorFor(record.spec.plan, level, Math.max(0, nowMs - (record.control.startAtMs ?? nowMs)));
     if (typeof factor === "number") return factor;
-    throw new LoadswarmError("RUN_FIXED", `"${run}" cannot be scaled: ${factor}`, "scale it by a factor instead");
+    throw new LoadswarmError(
+      "RUN_FIXED",
+      `"${run}" cannot be scaled: ${factor}`,
+      "a factor works for any run that has a rate or VUs",
+    );
   }
 
   /** Resolves when this agent's part of a newly published run has ended, and its teardown too. */

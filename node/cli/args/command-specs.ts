@@ -52,7 +52,7 @@ export const COMMAND_SPECS = {
         name: "ui",
         type: "boolean",
         default: false,
-        help: "serve the console on a free port while the run lasts, and print its address",
+        help: "serve the console on a free port and print its address; at a terminal it stays open after the run",
         flagOnly: true,
       },
       ...ENGINE,

@@ -1,6 +1,7 @@
 // `loadswarm run` runs a plan, a script or a URL on an agent in this process, and on child agents with --agents.
 
 import { usableCores } from "../../agent/config/cores.ts";
+import { EXIT } from "../../common/errors.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isScriptFile } from "../args/script-options.ts";
 import { type Follower, follower } from "../client/follow.ts";
@@ -30,7 +31,11 @@ export async function command({ values: given, positionals, io }: Invocation<"ru
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     if (swarm.consoleUrl !== null) note(`console: ${swarm.consoleUrl}/`);
-    return finish(started);
+    const code = await finish(started);
+    // The console has the downloads, so it stays open for a person. A pipeline must not wait.
+    if (swarm.consoleUrl !== null && io.ask !== undefined && code !== EXIT.interrupted)
+      await io.ask(`The console stays open at ${swarm.consoleUrl}/. Press Enter to exit. `);
+    return code;
   });
 }
 

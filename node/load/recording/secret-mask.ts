@@ -8,7 +8,7 @@ export const MIN_PREFIX_CHARS = 12;
 export type Mask = (text: string) => string;
 
 export function maskOf(secrets: readonly string[]): Mask {
-  const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(withBase64));
+  const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
   return spellings.length === 0 ? (text) => text : (text) => maskEchoes(text, spellings);
 }
 
@@ -36,8 +36,14 @@ export function maskEchoes(text: string, spellings: readonly string[]): string {
   return masked + text.slice(done);
 }
 
-function withBase64(secret: string): string[] {
-  return [secret, Buffer.from(secret).toString("base64")];
+/** Returns a secret with what each filter of a template makes of it. */
+function filtered(secret: string): string[] {
+  const bytes = Buffer.from(secret);
+  const decoded = Buffer.from(secret, "base64").toString();
+  // Any text decodes to something, and masking a few stray characters would only garble other text.
+  const plain = /^[^\p{C}\ufffd]{4,}$/u.test(decoded) ? [decoded] : [];
+  const cases = [secret.toUpperCase(), secret.toLowerCase(), secret.trim() || secret];
+  return [secret, bytes.toString("base64"), bytes.toString("base64url"), ...cases, ...plain];
 }
 
 function escapesOf(value: string): string[] {

@@ -11,3 +11,15 @@ test("a secret whose spellings begin alike is masked to its end in each of them"
       assert.equal(maskOf([secret])(`<${spelling}> <${spelling}>`), "<***> <***>");
   }
 });
+
+it("masks what a filter makes of a secret", () => {
+  const secret = " Pass?Word>> ";
+  for (const text of [
+    secret.toUpperCase(),
+    secret.toLowerCase(),
+    secret.trim(),
+    Buffer.from(secret).toString("base64url"),
+  ])
+    assert.equal(maskOf([secret])(`<${text}>`), "<***>");
+  assert.equal(maskOf([btoa("open sesame")])("<open sesame>"), "<***>");
+});
