@@ -23,7 +23,7 @@ test("a mistake in a step or a login is an error that says what is wrong", () =>
     ["nats", { publish: "a", ack: "all" }, undefined, /one of none, flush, reply, jetstream/],
     ["nats", { publish: "a", expect: { body: "x" } }, undefined, /unless ack is reply or jetstream/],
     ["nats", { publish: "a", key: "k" }, undefined, /does not apply to the nats target/],
-    ["nats", { publish: "a" }, { token: "t", nkey: "n" }, /token.*nkey/],
+    ["nats", { publish: "a" }, { token: "t", nKey: "n" }, /token.*nKey/],
     ["amqp", { publish: "a", ack: "none", mandatory: true }, undefined, /needs ack: confirm/],
     ["amqp", { publish: "a", exchange: "x", declare: true }, undefined, /names none/],
     ["amqp", { publish: "é".repeat(128) }, undefined, /at most 255 bytes/],
@@ -66,6 +66,9 @@ test("a subscription covers a step only if it certainly gets all of its messages
 
 test("a Redis command is split outside its variables, and its name shows no password", () => {
   const [get, auth] = stepsOf("redis", { redis: "hget  user:{{ vu }} name" }, { redis: "AUTH sesame" });
-  assert.deepEqual([get.name, get.message.values], ["HGET user:{{ vu }}", { 0: "user:{{ vu }}", 1: "name" }]);
+  assert.deepEqual(
+    [get.name, get.message.values],
+    ["HGET user:{{ vu }}", { "argument 1": "user:{{ vu }}", "argument 2": "name" }],
+  );
   assert.equal(auth.name, "AUTH");
 });

@@ -12,13 +12,13 @@ const CONNECTION = struct(
   {
     ...LOGIN,
     token: optionalText("The authentication token, as a template.", MAX_CREDENTIALS_CHARS),
-    nkey: optionalText("The seed of the user's NKey, as a template."),
+    nKey: optionalText("The seed of the user's NKey, as a template."),
     credentials: optionalText(
       "The text of a `.creds` file, usually as `{{ secret.NAME }}`. It has the user's JWT and seed.",
       MAX_CREDENTIALS_CHARS,
     ),
   },
-  (input) => [...halfLogin(input), ...atMostOne(["username", "token", "nkey", "credentials"])(input)],
+  (input) => [...halfLogin(input), ...atMostOne(["username", "token", "nKey", "credentials"])(input)],
 );
 
 function flawOf(subject: string, subscribes: boolean): string | null {

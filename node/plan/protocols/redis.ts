@@ -124,6 +124,7 @@ export const REDIS: ProtocolDefinition<MessageStep<"redis">> = {
     const [name, ...words] = wordsOf(step["redis"]);
     const { database = 0, ...login } = (context.scenario["redis"] ?? {}) as Written;
     const { value, size } = step;
+    const argumentKeys = words.map((_, i) => `argument ${i + 1}`);
     return {
       ...common,
       protocol: "redis",
@@ -137,12 +138,13 @@ export const REDIS: ProtocolDefinition<MessageStep<"redis">> = {
       message: {
         awaitsReply: true,
         settings: {
-          command: name!.toLowerCase(),
-          wordCount: words.length,
-          hasValue: VALUE_KEYS.some((key) => key in step),
+          command: { name: name!.toLowerCase(), argumentKeys, hasValue: VALUE_KEYS.some((key) => key in step) },
           database,
         },
-        values: { ...(login as Record<string, string>), ...Object.fromEntries(words.entries()) },
+        values: {
+          ...(login as Record<string, string>),
+          ...Object.fromEntries(words.map((word, i) => [argumentKeys[i], word])),
+        },
         ...(typeof size === "number" ? { sizeBytes: size } : {}),
       },
     };

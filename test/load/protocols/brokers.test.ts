@@ -13,7 +13,7 @@ const MESSAGES = {
   nats: { awaitsReply: true, settings: { ack: "flush" }, values: { topic: "a", ...LOGIN } },
   amqp: { awaitsReply: true, settings: { ack: "confirm" }, values: { topic: "a" } },
   kafka: { awaitsReply: true, settings: { ack: "all" }, values: { topic: "a" } },
-  redis: { awaitsReply: true, settings: { command: "ping", wordCount: 0, database: 0 }, values: LOGIN },
+  redis: { awaitsReply: true, settings: { command: { name: "ping", argumentKeys: [] }, database: 0 }, values: LOGIN },
 };
 
 const skipIf = (missing) => ({ skip: process.env.CI === undefined && missing !== null ? missing : false });

@@ -34,9 +34,9 @@ export const NATS_TRANSPORTS: Transports = {
   open: (endpoint, events, request) => new NatsTransport(endpoint, events, request),
 };
 
-function loginOf({ username, password, token, nkey, credentials }: Record<string, string>): Nats.Authenticator {
+function loginOf({ username, password, token, nKey, credentials }: Record<string, string>): Nats.Authenticator {
   if (credentials !== undefined) return nats.credsAuthenticator(Buffer.from(`${credentials}\n`));
-  if (nkey !== undefined) return nats.nkeyAuthenticator(Buffer.from(nkey));
+  if (nKey !== undefined) return nats.nkeyAuthenticator(Buffer.from(nKey));
   if (token !== undefined) return nats.tokenAuthenticator(token);
   return username === undefined ? () => {} : nats.usernamePasswordAuthenticator(username, password);
 }

@@ -15,6 +15,13 @@ import { openStream } from "../socket/tcp-transport.ts";
 
 const { Redis, AbstractConnector } = createRequire(import.meta.url)("iovalkey") as typeof Valkey;
 
+/** The arguments are under these keys in the message's values. If there is a value, the payload follows them. */
+interface Command {
+  readonly name: string;
+  readonly argumentKeys: readonly string[];
+  readonly hasValue: boolean;
+}
+
 const NOT_REDIS = errorDetail("protocol", "the reply is not in the Redis protocol");
 const OTHER_NODE = errorDetail("refused", "MOVED: the key belongs to another node of the Redis Cluster");
 
@@ -73,10 +80,10 @@ class RedisTransport extends LibraryTransport {
 
   protected send(call: MessageCall, done: Done): void {
     const { settings, values } = call.request.message!;
-    const words: (string | Buffer)[] = [];
-    for (let i = 0; i < (settings!["wordCount"] as number); i++) words.push(values![i]!);
-    if (settings!["hasValue"] === true) words.push(bufferOf(call.payload));
-    this.#client.callBuffer(settings!["command"] as string, words).then(
+    const { name, argumentKeys, hasValue } = settings!["command"] as Command;
+    const words: (string | Buffer)[] = argumentKeys.map((key) => values![key]!);
+    if (hasValue) words.push(bufferOf(call.payload));
+    this.#client.callBuffer(name, words).then(
       (reply) => {
         if (!call.request.keepBody) this.acknowledge(call);
         else this.acknowledge(call, Buffer.isBuffer(reply) ? reply : Buffer.from(jsonOf(reply)));

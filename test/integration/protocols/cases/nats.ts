@@ -97,8 +97,8 @@ async function logsInWithKeys(t) {
   const summary = await runAlone(servers[0], {
     target: servers.map(({ url }) => url),
     scenarios: {
-      nkey: attempt("nkey", servers[0], { nkey: Buffer.from(user.getSeed()).toString() }),
-      stranger: attempt("stranger", servers[0], { nkey: Buffer.from(stranger.getSeed()).toString() }),
+      nkey: attempt("nkey", servers[0], { nKey: Buffer.from(user.getSeed()).toString() }),
+      stranger: attempt("stranger", servers[0], { nKey: Buffer.from(stranger.getSeed()).toString() }),
       token: attempt("token", servers[1], { token: "t0k" }),
     },
   });
