@@ -38,7 +38,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
 /** These benchmarks are loaded on demand, because each brings a client library. */
-const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean> }>>> = {
+const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean | void> }>>> = {
   ws: () => import("./protocols/ws.ts"),
   grpc: () => import("./protocols/grpc.ts"),
   console: () => import("./console.ts"),
@@ -74,7 +74,7 @@ else if (what === "receiver") await runReceiver();
 else if (what === "start") await runStart(file);
 else if (what === "data") process.exitCode = (await runData()) ? 0 : 1;
 else if (Object.hasOwn(ON_DEMAND, what))
-  process.exitCode = (await (await ON_DEMAND[what]!()).run(process.argv.slice(3))) ? 0 : 1;
+  process.exitCode = (await (await ON_DEMAND[what]!()).run(process.argv.slice(3))) === false ? 1 : 0;
 else if (what === "figures") await printFigures();
 else {
   console.error(USAGE);

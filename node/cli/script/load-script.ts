@@ -23,11 +23,10 @@ export interface LoadedScript extends LoadedPlan {
 }
 
 export interface LoadOptions {
-  /**
-   * An agent that publishes its own script sets this. The script may then open only files in its own folder, because
-   * the agent can read its keys, and its options must be the same every time, because other agents publish it too.
-   */
+  /** If true, the script may open only files in its own folder. An agent sets this, because it can read its keys. */
   readonly isConfined?: boolean;
+  /** If true, the plan must be the same every time, because other agents publish it too. The default is `isConfined`. */
+  readonly mustRepeat?: boolean;
   readonly initTimeoutMs?: number;
 }
 
@@ -54,7 +53,7 @@ export async function loadScript(
   file: string,
   flags: ScriptFlags,
   io: Pick<Io, "env" | "stderr">,
-  { isConfined = false, initTimeoutMs = INIT_TIMEOUT_MS }: LoadOptions = {},
+  { isConfined = false, mustRepeat = isConfined, initTimeoutMs = INIT_TIMEOUT_MS }: LoadOptions = {},
 ): Promise<LoadedScript> {
   const given = givenVariables(flags.env ?? []);
   const system = systemVariables(io.env);
@@ -69,7 +68,7 @@ export async function loadScript(
     const onEvent = (line: LogLine): void => printLogLine(line, io);
     const init = await job
       .run(
-        { bundle, listed, system, mustRepeat: isConfined },
+        { bundle, listed, system, mustRepeat },
         { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) },
       )
       .catch((error: Error) => Promise.reject(opened.refusal ?? initFailed(file, error.message)));
@@ -85,7 +84,7 @@ export async function loadScript(
     // As in k6, a K6_ variable sets its option also if it is given with `-e`.
     const options = combineOptions({ exported: init.options, variables: { ...io.env, ...given }, flags }, warnOf);
     const env = { ...picked(system, init.read), ...listed };
-    if (isConfined)
+    if (mustRepeat)
       checkShared(
         file,
         Object.keys(env).filter((name) => !Object.hasOwn(given, name)),

@@ -59,11 +59,19 @@ const FLAG_OF_KEY = new Map([
 /** Matches `localhost` or a host with a port, which curl and other tools take for a URL. */
 const WITHOUT_SCHEME = /^(?:localhost|[\w.-]{2,}:\d{1,5})(?:[/?]|$)/;
 
+/** A source comes from the user of a command, from the --publish of an agent, or from an upload to an agent. */
+type Origin = "user" | "agent" | "upload";
+
 /**
- * Prints the warnings of the source. An agent that loads its --publish source sets `isAgent`.
+ * Prints the warnings of the source.
  * @throws PlanError; LoadswarmError for a flag, a file or a script at fault
  */
-export async function loadSource(source: string, values: SourceValues, io: Io, isAgent = false): Promise<LoadedPlan> {
+export async function loadSource(
+  source: string,
+  values: SourceValues,
+  io: Io,
+  origin: Origin = "user",
+): Promise<LoadedPlan> {
   checkLoadFlags(values);
   const url = urlOf(source);
   if (WITHOUT_SCHEME.test(source) && !existsSync(source))
@@ -77,7 +85,7 @@ export async function loadSource(source: string, values: SourceValues, io: Io, i
     refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
   if (url !== null || isScriptFile(source)) refuseGiven(ARTILLERY_OPTIONS, values, "an Artillery file");
   const read = url === null ? (isScriptFile(source) ? readScript : readPlan) : readUrl;
-  const { loaded, document } = await read(source, values, io, isAgent);
+  const { loaded, document } = await read(source, values, io, origin);
   overrideSettings(document, values);
   const text = JSON.stringify(document);
   const { plan, document: canonical } =
@@ -132,13 +140,13 @@ async function readUrl(source: string, values: SourceValues, io: Io): Promise<Re
   return { loaded, document: JSON.parse(loaded.document) };
 }
 
-async function readPlan(file: string, values: SourceValues, io: Io, isAgent: boolean): Promise<Read> {
+async function readPlan(file: string, values: SourceValues, io: Io, origin: Origin): Promise<Read> {
   checkTarget(values.target ?? null);
   const hint = "Give the path of a plan file in YAML or JSON, or - for stdin.";
   const text = readText(file, LIMITS.textBytes, hint, `plan ${maskUrl(file)}`, isOnlyInYamlComments);
   const read = isArtilleryText(text)
     ? (await import("../artillery/load.ts")).loadArtillery(file, text, values, variablesOf(values, io), io)
-    : loadOwnPlan(file, text, values, io, isAgent);
+    : loadOwnPlan(file, text, values, io, origin);
   const loaded = file === "-" ? read : { ...read, files: [file, ...read.files] };
   const document: Document = JSON.parse(loaded.document);
   overrideTags(document, values.tag ?? []);
@@ -147,7 +155,7 @@ async function readPlan(file: string, values: SourceValues, io: Io, isAgent: boo
   return { loaded, document };
 }
 
-function loadOwnPlan(file: string, text: string, values: SourceValues, io: Io, isAgent: boolean): LoadedPlan {
+function loadOwnPlan(file: string, text: string, values: SourceValues, io: Io, origin: Origin): LoadedPlan {
   const loaded = loadPlanText(text, {
     name: file,
     folder: dirname(file),
@@ -160,14 +168,14 @@ function loadOwnPlan(file: string, text: string, values: SourceValues, io: Io, i
   // An agent uses --target-url for POST /tests, whatever the plan's target is.
   printWarnings(
     file,
-    loaded.warnings.filter(({ message }) => !(isAgent && message === TARGET_URL_IGNORED)),
+    loaded.warnings.filter(({ message }) => !(origin !== "user" && message === TARGET_URL_IGNORED)),
     io,
   );
   return loaded;
 }
 
 /** `--vus` and `--duration` have k6's meaning for a script, unless `--rate` or `--spawn-rate` asks for ours. */
-async function readScript(file: string, values: SourceValues, io: Io, isAgent: boolean): Promise<Read> {
+async function readScript(file: string, values: SourceValues, io: Io, origin: Origin): Promise<Read> {
   if (typeof values.target === "string") {
     const hint = "Let the script read its host from __ENV, and set that with -e NAME=VALUE.";
     throw new LoadswarmError("USAGE", "--target cannot be used with a script, which computes its own URLs", hint);
@@ -178,7 +186,8 @@ async function readScript(file: string, values: SourceValues, io: Io, isAgent: b
   const isEndless = isForever(values.duration ?? 0);
   const ofK6 = isEndless ? { ...values, duration: LIMITS.durationMs } : values;
   const loaded = await loadScript(file, isOurs ? { ...values, vus: null, duration: null } : ofK6, io, {
-    isConfined: isAgent,
+    isConfined: origin !== "user",
+    mustRepeat: origin === "agent",
   });
   const document: Document = JSON.parse(loaded.document);
   const warning =

@@ -43,7 +43,7 @@ async function load({ contentType, scriptRefusal, results }: UploadJob): Promise
     main = source;
     if (isScriptFile(source) && scriptRefusal !== null)
       throw new LoadswarmError("USAGE", `this agent takes no uploaded script: ${scriptRefusal}`, "");
-    const { plan, basePath, document, blobs, files } = await loadSource(source, values, io, true);
+    const { plan, basePath, document, blobs, files } = await loadSource(source, values, io, "upload");
     if (!files.every((file) => isInside(relative(FOLDER, file))))
       throw new LoadswarmError("PLAN_UNREADABLE", `${source} refers to a file that was not uploaded`, "");
     const description = descriptionText("", describePlan(plan, basePath)).replace(/^: ok: /, "");

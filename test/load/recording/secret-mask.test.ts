@@ -12,7 +12,7 @@ test("a secret whose spellings begin alike is masked to its end in each of them"
   }
 });
 
-it("masks what a filter makes of a secret", () => {
+test("masks what a filter makes of a secret", () => {
   const secret = " Pass?Word>> ";
   for (const text of [
     secret.toUpperCase(),
