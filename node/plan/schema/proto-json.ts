@@ -2,9 +2,10 @@
 // in this format, and checks and captures see responses in it.
 
 import { createRequire } from "node:module";
-import type { Field, Type } from "protobufjs";
+import type { Field, Message, Type } from "protobufjs";
 import { ANY, typeOfUrl, withOpaqueTypes } from "../protobuf/any.ts";
 import { coerced, fieldNamed, mapValues, WRITTEN_AS_STRING } from "../protobuf/coerce.ts";
+import { type Defaults, fromPlainJson, type PlainType, plainTypeOf, toPlainJson } from "../protobuf/plain.ts";
 import type { Read } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder, stringsIn } from "../syntax/template.ts";
@@ -54,7 +55,10 @@ export interface MessageType {
   select(path: readonly (string | number)[]): Read<Selection>;
 }
 
-export function messageType(type: Type): MessageType {
+/** Without `isQuick`, every message goes through the general converter, which tests compare the quick one with. */
+export function messageType(type: Type, isQuick = true): MessageType {
+  let known: PlainType | null | undefined = isQuick ? undefined : null;
+  const plain = (): PlainType | null => (known === undefined ? (known = plainTypeOf(type)) : known);
   const fromJson = (message: unknown) => protojson().fromJson(type, message);
   return {
     prepare() {
@@ -62,13 +66,13 @@ export function messageType(type: Type): MessageType {
       prepare(type);
     },
     select: (path) => select(type, path),
-    encode: (json) => encode(type, JSON.parse(json)),
-    encodeValue: (message) => encode(type, message),
+    encode: (json) => encode(type, plain(), JSON.parse(json)),
+    encodeValue: (message) => encode(type, plain(), message),
     decode(bytes) {
-      const whole = decodeValue(type, bytes, false);
+      const whole = decodeValue(type, plain(), bytes, false);
       return whole === undefined ? null : JSON.stringify(whole);
     },
-    decodeValue: (bytes) => decodeValue(type, bytes, true),
+    decodeValue: (bytes) => decodeValue(type, plain(), bytes, true),
     templateOf: (message) => jsonTemplate(mapStrings(type, message, unquoted)),
     hasVariableMessage(message) {
       let isFound = false;
@@ -92,7 +96,9 @@ export function messageType(type: Type): MessageType {
   };
 }
 
-function encode(type: Type, message: unknown): Uint8Array {
+function encode(type: Type, plain: PlainType | null, message: unknown): Uint8Array {
+  const quick = plain === null ? undefined : fromPlainJson(plain, message);
+  if (quick !== undefined) return type.encode(quick).finish();
   const { fromJson } = (loaded ??= protojson());
   try {
     return type.encode(fromJson(type, message)).finish();
@@ -102,18 +108,21 @@ function encode(type: Type, message: unknown): Uint8Array {
   }
 }
 
-function decodeValue(type: Type, bytes: Uint8Array, showsUnset: boolean): unknown {
-  const { toJson } = (loaded ??= protojson());
+function decodeValue(type: Type, plain: PlainType | null, bytes: Uint8Array, showsUnset: boolean): unknown {
   const message = type.decode(bytes);
-  let json: unknown;
-  try {
-    json = toJson(type, message);
-  } catch {
-    json = withOpaqueTypes(type.root, () => toJson(type, message));
-  }
   const values = { left: showsUnset ? Number.POSITIVE_INFINITY : MAX_VALUES, showsUnset };
-  const whole = withDefaults(type, json, values);
+  const whole =
+    plain === null ? withDefaults(type, jsonOf(type, message), values) : toPlainJson(plain, message as never, values);
   return values.left < 0 ? undefined : whole;
+}
+
+function jsonOf(type: Type, message: Message): unknown {
+  const { toJson } = (loaded ??= protojson());
+  try {
+    return toJson(type, message);
+  } catch {
+    return withOpaqueTypes(type.root, () => toJson(type, message));
+  }
 }
 
 function prepare(type: Type, known = new Set<Type>()): void {
@@ -212,13 +221,6 @@ function unquoted({ type, resolvedType }: Field, text: string): unknown {
 
 function isVariable(text: string): boolean {
   return lonePlaceholder(text) !== null;
-}
-
-interface Defaults {
-  /** This many more values may be added. */
-  left: number;
-  /** If true, a field that tracks presence and is not set is null, unless it belongs to a oneof. */
-  readonly showsUnset: boolean;
 }
 
 /** Adds the fields that have their default value. They are not transmitted, but a check expects to find them. */

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import texts from "../../../node/plan/protobuf/google-protos.json" with { type: "json" };
+import { plainTypeOf } from "../../../node/plan/protobuf/plain.ts";
 import { commonSource, parseBuiltIn, textSource } from "../../../node/plan/protobuf/sources.ts";
 import { withoutGeneratedCode } from "../../../node/plan/protobuf/wire.ts";
 import { messageType } from "../../../node/plan/schema/proto-json.ts";
@@ -70,6 +71,49 @@ test("both codecs write the same bytes, and read the same from whole, merged and
     for (const each of [bytes, merged, merged.subarray(0, random.integer(0, merged.length))])
       assert.equal(outcomeOf(own, each), outcomeOf(generated, each));
   });
+});
+
+test("the quick converter for plain types agrees with the general one, also on invalid messages", () => {
+  const types = [...NUMBERS, "bool", "string", "Kind", "Plain"];
+  const fields = ["", "optional", "repeated"].flatMap((label) => types.map((type) => ({ label, type })));
+  const proto = `syntax = "proto3"; enum Kind { A = 0; B = 1; }
+    message Plain { ${fields.map(declare).join(" ")} oneof one { int32 a = 900; bool b = 901; } }`;
+  const values = [
+    0,
+    1,
+    -1,
+    1.5,
+    2 ** 31,
+    "7",
+    "07",
+    "-7",
+    "",
+    "B",
+    "\ud800",
+    true,
+    false,
+    null,
+    {},
+    { f0: 2 },
+    { a: 0, b: true },
+  ];
+  const outcomeOf = (type, message) => {
+    try {
+      const bytes = Buffer.from(type.encodeValue(message));
+      return [bytes, type.decode(bytes), type.decodeValue(bytes)];
+    } catch (error) {
+      return error.message;
+    }
+  };
+  for (const change of [(root) => root, withoutGeneratedCode]) {
+    const type = change(parseBuiltIn([textSource("a.proto", proto)])).lookupType("Plain");
+    assert.notEqual(plainTypeOf(type), null);
+    const [quick, general] = [messageType(type), messageType(type, false)];
+    for (const name of ["a", "nope", ...fields.map((_, i) => `f${i}`)]) {
+      for (const message of values.flatMap((value) => [{ [name]: value }, { [name]: [value, value] }]))
+        assert.deepEqual(outcomeOf(quick, message), outcomeOf(general, message), JSON.stringify(message));
+    }
+  }
 });
 
 test("groups, required fields and unpacked lists of proto2 are read and written", () => {

@@ -10,7 +10,7 @@ import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { type Body, piecesOf, sizeOf, startOf } from "../../base/request-body.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { GrpcExchange } from "./exchange.ts";
-import { framed, invalidMessage, jsonOf, onlyMessageOf, PREFIX_BYTES } from "./framing.ts";
+import { framed, invalidMessage, jsonOf, onlyMessageOf, PREFIX_BYTES, unaryOf } from "./framing.ts";
 import { PlannedStream } from "./planned-stream.ts";
 import type { ReflectedService } from "./reflected-call.ts";
 
@@ -103,10 +103,6 @@ function encode(body: Body | null, type: MessageType, { isList, compression }: C
   } catch (error) {
     return invalidMessage(error);
   }
-}
-
-function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
-  return { ...request, body, keepBody: true };
 }
 
 /** Frames a message that is already encoded. */

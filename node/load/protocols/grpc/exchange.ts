@@ -22,6 +22,8 @@ export class GrpcExchange implements Exchange {
   readonly http: Exchange;
   /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
   #derivedCode: number | null = null;
+  /** The server's code is read several times for each call. */
+  #sentCode: string | null = null;
   /** This is set if the HTTP response is complete but is not a valid gRPC response. */
   #errorDetail: ErrorDetail | null = null;
 
@@ -42,7 +44,7 @@ export class GrpcExchange implements Exchange {
 
   /** Reads the status and the message of a complete response. Returns the code to use instead of the server's, if any. */
   #readResponse(read: ReadBody): GrpcCode | null {
-    const sent = this.header("grpc-status") ?? "";
+    const sent = (this.#sentCode = this.header("grpc-status")) ?? "";
     const code = sent === "0" ? OK : /^\d{1,9}$/.test(sent) ? Number(sent) : null;
     if (code !== null && code !== OK) {
       this.status = statusOfCode(code);
@@ -119,6 +121,7 @@ export class GrpcExchange implements Exchange {
   header(name: string): string | null {
     if (name === RECEIVED) return String(this.messages);
     if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
+    if (name === "grpc-status" && this.#sentCode !== null) return this.#sentCode;
     const value = this.http.header(name) ?? this.http.trailer?.(name) ?? null;
     return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
   }

@@ -4,8 +4,9 @@
 import { deflateSync, gunzipSync, gzipSync, inflateSync } from "node:zlib";
 import type { CallSettings } from "../../../plan/protocols/grpc-stream.ts";
 import type { MessageType } from "../../../plan/schema/proto-json.ts";
-import type { Exchange } from "../../base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../base/driver.ts";
 import { type ErrorDetail, errorDetail, withoutValues } from "../../base/error-details.ts";
+import type { Body } from "../../base/request-body.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../limits.ts";
 import { KeptBody } from "../http/body.ts";
 
@@ -35,6 +36,24 @@ export function framed(plain: Uint8Array, compression?: CallSettings["compressio
   bytes.writeUInt32BE(message.length, 1);
   bytes.set(message, PREFIX_BYTES);
   return bytes;
+}
+
+/** Returns the HTTP request of a unary call. The fields are named, because spreading an object takes longer. */
+export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
+  const { method, origin, path, headers, timeoutMs, keepHeaders, step, http, network } = request;
+  return {
+    method,
+    origin,
+    path,
+    headers,
+    body,
+    timeoutMs,
+    keepBody: true,
+    keepHeaders,
+    step,
+    http,
+    network,
+  } as PreparedRequest;
 }
 
 /** Says why a message, with its variables filled in, could not be encoded. */

@@ -5,7 +5,7 @@ import type { Call, Exchange, PreparedRequest } from "../../base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { GrpcExchange } from "../../protocols/grpc/exchange.ts";
-import { onlyMessageOf, PREFIX_BYTES, WRONG_TYPE } from "../../protocols/grpc/framing.ts";
+import { onlyMessageOf, PREFIX_BYTES, unaryOf, WRONG_TYPE } from "../../protocols/grpc/framing.ts";
 import { resumeInStage, type Staged } from "../vu/stages.ts";
 import type { TagSet } from "../vu/tags.ts";
 import { type Channel, ChannelCall } from "./channel.ts";
@@ -76,7 +76,7 @@ export class Invocation extends ChannelCall implements Staged {
     if (this.#isCancelled) return new Unsent(errorDetail("other", "not sent: the client was closed"), this);
     if (this.#bytes.length - PREFIX_BYTES > params.maxSendBytes) return new Unsent(OVER_SEND_LIMIT, this);
     this.#showsJson = request.keepBody;
-    return (this.#call = destination.http2.send({ ...request, body: this.#bytes, keepBody: true }, this, nowMs));
+    return (this.#call = destination.http2.send(unaryOf(request, this.#bytes), this, nowMs));
   }
 
   /** The script continues later, so that one which retries a call that fails at once cannot hold the thread. */

@@ -8,7 +8,7 @@ import { trimmed } from "../grammar.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import { type Duplex, type Http2Request, OpenBody } from "./duplex.ts";
 import type { FieldList } from "./headers-reader.ts";
-import { areRegular, type ResponseHeaders } from "./headers.ts";
+import type { ResponseHeaders } from "./headers.ts";
 import { STREAM_WINDOW_BYTES } from "./limits.ts";
 import { malformed } from "./outcome.ts";
 import type { Message } from "./request.ts";
@@ -102,7 +102,7 @@ export class Http2Call extends HttpCall {
   onFields(list: FieldList, isEnd: boolean): ErrorDetail | null {
     if (list.isTooLong) return malformed(`headers larger than ${MAX_HEADER_BYTES / 1024} KiB`);
     if (this.#headers !== null) {
-      if (this.#trailers !== null || !isEnd || !areRegular(list.fields)) return malformed("invalid trailers");
+      if (this.#trailers !== null || !list.areTrailers) return malformed("invalid trailers");
       this.#trailers = list.fields;
       return null;
     }

@@ -2,7 +2,7 @@
 // same bytes with the same HPACK table decode to the same fields.
 
 import { MAX_HEADER_BYTES } from "../limits.ts";
-import { type ResponseHeaders, parseResponseHeaders } from "./headers.ts";
+import { areRegular, type ResponseHeaders, parseResponseHeaders } from "./headers.ts";
 import { HpackDecoder } from "./hpack.ts";
 import { MAX_CACHED_BLOCK_BYTES } from "./limits.ts";
 
@@ -14,50 +14,57 @@ export interface FieldList {
   readonly fields: readonly string[];
   /** True if fields were dropped because the list exceeded the size limit. */
   readonly isTooLong: boolean;
+  /** True if the block ends its stream, and its fields are valid as trailers. */
+  readonly areTrailers: boolean;
 }
 
 /** This table version marks a cached block that does not depend on the dynamic table. */
 const ANY = -1;
 
+interface Known {
+  readonly list: FieldList;
+  readonly bytes: Buffer;
+  readonly length: number;
+  readonly version: number;
+  readonly added: readonly string[];
+}
+
 export class HeadersReader {
   readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
-  #known: FieldList | null = null;
-  #knownBytes: Buffer | null = null;
-  #knownLength = 0;
-  #knownVersion = ANY;
-  #knownAdded: readonly string[] = [];
+  /** The blocks that end a stream are cached apart, because the headers and trailers of gRPC alternate. */
+  readonly #known: [opening: Known | null, ending: Known | null] = [null, null];
 
   /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */
-  read(bytes: Buffer, from: number, to: number): FieldList | null {
-    if (this.#isKnown(bytes, from, to)) {
-      this.#decoder.repeat(this.#knownAdded);
-      return this.#known;
+  read(bytes: Buffer, from: number, to: number, isEnd = false): FieldList | null {
+    const place = isEnd ? 1 : 0;
+    const known = this.#known[place];
+    if (known !== null && this.#isSame(known, bytes, from, to)) {
+      this.#decoder.repeat(known.added);
+      return known.list;
     }
     const { version } = this.#decoder;
     const fields = this.#decoder.decode(bytes, from, to);
     if (fields === null) return null;
-    const list: FieldList = { headers: parseResponseHeaders(fields), fields, isTooLong: this.#decoder.isTooLong };
-    const { isPure, version: after } = this.#decoder;
-    if ((isPure || version === after) && to - from <= MAX_CACHED_BLOCK_BYTES) this.#keep(list, bytes, from, to);
+    const { isPure, isTooLong, added, version: after } = this.#decoder;
+    const headers = parseResponseHeaders(fields);
+    const list: FieldList = {
+      headers,
+      fields,
+      isTooLong,
+      areTrailers: isEnd && headers === null && areRegular(fields),
+    };
+    const length = to - from;
+    if ((isPure || version === after) && length <= MAX_CACHED_BLOCK_BYTES) {
+      const kept = known !== null && known.bytes.length >= length ? known.bytes : Buffer.allocUnsafeSlow(length);
+      bytes.copy(kept, 0, from, to);
+      this.#known[place] = { list, bytes: kept, length, version: isPure ? ANY : after, added };
+    }
     return list;
   }
 
-  #isKnown(bytes: Buffer, from: number, to: number): boolean {
-    const length = to - from;
-    const known = this.#knownBytes;
-    if (known === null || this.#knownLength !== length) return false;
-    if (this.#knownVersion !== ANY && this.#knownVersion !== this.#decoder.version) return false;
+  #isSame({ bytes: known, length, version }: Known, bytes: Buffer, from: number, to: number): boolean {
+    if (length !== to - from || (version !== ANY && version !== this.#decoder.version)) return false;
     for (let i = 0; i < length; i++) if (bytes[from + i] !== known[i]) return false;
     return true;
-  }
-
-  #keep(list: FieldList, bytes: Buffer, from: number, to: number): void {
-    if (this.#knownBytes === null || this.#knownBytes.length < to - from)
-      this.#knownBytes = Buffer.allocUnsafeSlow(to - from);
-    bytes.copy(this.#knownBytes, 0, from, to);
-    this.#knownLength = to - from;
-    this.#knownVersion = this.#decoder.isPure ? ANY : this.#decoder.version;
-    this.#knownAdded = this.#decoder.added;
-    this.#known = list;
   }
 }

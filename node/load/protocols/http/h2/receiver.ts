@@ -203,7 +203,7 @@ export class Receiver implements FrameSink {
   }
 
   #fields(stream: number, bytes: Buffer, from: number, to: number): boolean {
-    const list = this.#headersReader.read(bytes, from, to);
+    const list = this.#headersReader.read(bytes, from, to, this.#isLast);
     if (list === null) return this.onConnectionError(COMPRESSION_ERROR);
     if (!this.#events.onFields(stream, list, this.#isLast, this.#blockBytes))
       return this.onConnectionError(PROTOCOL_ERROR);

@@ -62,7 +62,10 @@ export class RequestEncoder {
     if (common === null) return null;
     if (common.message !== null && common.path === path && common.body === body) return common.message;
     if (!IS_PATH.test(path)) return null;
-    const message = messageOf(common, path, body);
+    const known = common.path === path ? common.message : null;
+    // The headers depend only on the length of the body.
+    const isAlike = body instanceof Uint8Array && known?.body?.length === body.length;
+    const message = isAlike ? { block: known.block, body, closes: known.closes } : messageOf(common, path, body);
     if (message === null) return null;
     common.path = path;
     common.body = body;
