@@ -9,7 +9,7 @@ import { runJourneys } from "./journeys.ts";
 import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
-import { runScripts } from "./scripts.ts";
+import { runScripts } from "./scripts/compare.ts";
 import { runStart } from "./start.ts";
 import { runSteady } from "./steady.ts";
 

@@ -1,6 +1,6 @@
 // Holds the k6 scripts that `npm run bench -- scripts` runs unchanged under both tools. They send to `__ENV.BASE`.
 
-import { NEEDLE } from "./peers/target.ts";
+import { NEEDLE } from "../peers/target.ts";
 
 const IMPORTS = 'import http from "k6/http";\nimport { check, sleep } from "k6";\n';
 
