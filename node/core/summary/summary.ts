@@ -462,8 +462,7 @@ function memberChangesOf(
     counts[kind]++;
     changes.set(index, nonZero(counts));
   };
-  for (const { state, fromMs, untilMs } of members.all()) {
-    if (fromMs >= untilMs) continue;
+  for (const { state, fromMs, untilMs } of members.during(startAtMs, startAtMs + elapsedMs)) {
     add("joined", fromMs);
     add(state === "left" ? "left" : "lost", untilMs);
   }
