@@ -143,9 +143,12 @@ function unknown({ record: { spec } }: Run, execution: Execution): Verdict {
   return author.isRunning || (wasAdmitted && execution.disturbances.length === 0) ? "no agent knows the run" : null;
 }
 
-function sameSummary({ replies }: Run, summary: Summary, { world }: Execution): Verdict {
-  const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
-  if (other === undefined) return differenceFromRecorded(summary, world.agents);
+function sameSummary({ replies }: Run, summary: Summary, execution: Execution): Verdict {
+  // An agent that was cut off when a member left may never learn at what time it did (docs/guarantees.md).
+  const textOf = (each: Summary | null): string =>
+    JSON.stringify(each, (key, value) => (key === "left" && wasPartitioned(execution) ? undefined : value));
+  const other = replies.find((one) => textOf(one.summary) !== textOf(summary));
+  if (other === undefined) return differenceFromRecorded(summary, execution.world.agents);
   if (other.summary === null) return "some agents do not know the run";
   const keys = Object.keys(summary) as (keyof Summary)[];
   const pairs = keys.map((key) => [key, JSON.stringify(summary[key]), JSON.stringify(other.summary![key])] as const);
