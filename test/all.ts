@@ -34,7 +34,7 @@ function start(files: Set<string>, concurrency: number, stdout: "inherit" | "pip
   return { child, passed: once(child, "exit").then(([code]) => code === 0) };
 }
 
-const background = start(pure, 1, "pipe");
+const background = start(pure, 2, "pipe");
 setPriority(background.child.pid, constants.priority.PRIORITY_LOW);
 const backgroundOutput = text(background.child.stdout);
 const results = [

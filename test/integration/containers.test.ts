@@ -83,7 +83,7 @@ describe("the image", { skip }, () => {
     assert.ok(!components.some(({ name }) => name === "oxlint"));
   });
 
-  it("has no native code in the agent's layer but the bundler of scripts", () => {
+  it("has no native code in the agent's layer but the bundler of scripts and the checksum of Kafka", () => {
     const files = execFileSync(
       "find",
       [join(rootfs, "app"), "-type", "f", "-not", "-path", "*/.cache/*", "-print0"],
@@ -92,8 +92,11 @@ describe("the image", { skip }, () => {
     assert.ok(files.length > 1000);
     const ELF = Buffer.from("\x7fELF");
     assert.deepEqual(
-      files.filter((file) => file !== "" && readFileSync(file).subarray(0, 4).equals(ELF)),
-      [join(rootfs, `app/node_modules/@esbuild/linux-${process.arch}/bin/esbuild`)],
+      files
+        .filter((file) => file !== "" && readFileSync(file).subarray(0, 4).equals(ELF))
+        .map((file) => /node_modules\/([^/]+)/.exec(file)?.[1])
+        .sort(),
+      ["@esbuild", "@node-rs"],
     );
   });
 

@@ -32,9 +32,11 @@ it("every command in the manual exists and has the options that are shown", asyn
   );
   assert.ok(commands.length >= 9, "the manual shows how to use the command line");
   for (const [name, uses] of Map.groupBy(commands, (command) => command.split(" ")[0]!)) {
+    // The flags after the word curl are curl's.
+    const own = uses.map((use) => use.split(" curl ")[0]);
     const { stdout, code } = await loadswarm(name, "--help");
     assert.equal(code, 0, name);
-    for (const flag of uses.join(" ").match(/(?<= )--[a-z-]+/g) ?? [])
+    for (const flag of own.join(" ").match(/(?<= )--[a-z-]+/g) ?? [])
       assert.ok(stdout.includes(`${flag} `), `${name} has no ${flag}`);
   }
 });

@@ -135,7 +135,11 @@ describe("the series limit", () => {
       assert.ok(readings.length <= MAX_SERIES, String(readings.length));
       assert.equal(sumOf(readings, /^loadswarm_requests_total/), count * count + late.length);
       assert.equal(sumOf(readings, /^loadswarm_counter_/), count * count * (count > 600 ? 2 : 1));
-      assert.ok(readings.every(({ meter, value }) => meter.type !== "gauge" || value === 1));
+      assert.ok(
+        readings.every(
+          ({ meter, value }) => meter.type !== "gauge" || /^loadswarm_(planned_)?vus$/.test(meter.name) || value === 1,
+        ),
+      );
       const counters = readings.filter(({ meter }) => meter.type === "counter");
       const now = new Map(counters.map(({ meter, labels, tags, value }) => [readingKey(meter, labels, tags), value]));
       assert.equal(now.size, counters.length);

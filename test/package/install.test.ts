@@ -62,10 +62,14 @@ after(() => {
   rmSync(home, { recursive: true, force: true });
 });
 
-const sizeBytes = (folder) =>
-  readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .reduce((sum, entry) => sum + statSync(join(entry.parentPath, entry.name)).size, 0);
+/** Counts a file with several names once, as esbuild's binary has after its install script. */
+function sizeBytes(folder) {
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const sizes = new Map(
+    files.map((entry) => statSync(join(entry.parentPath, entry.name))).map(({ ino, size }) => [ino, size]),
+  );
+  return sizes.values().reduce((sum, size) => sum + size, 0);
+}
 
 it("fetches the Node that the project is developed with, and has no script that npm runs when installing", () => {
   assert.equal(NODE_VERSION, manifest.devDependencies.node);
@@ -135,6 +139,18 @@ for (const [kind, source, flags] of [
       await succeed(command, ["init", "first.yaml"]);
       const [, schema] = /\$schema=(\S+)/.exec(readFileSync(join(home, "first.yaml"), "utf8"));
       assert.ok(fileURLToPath(schema).startsWith(prefix) && existsSync(fileURLToPath(schema)), schema);
+    });
+
+    it("serves the console, which it bundles from its sources", async (t) => {
+      const child = spawn(
+        command,
+        ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--json"],
+        { env, stdio: ["ignore", "pipe", "ignore"] },
+      );
+      t.after(() => child.kill() && once(child, "exit"));
+      const [ready] = await once(child.stdout, "data");
+      const response = await fetch(`${JSON.parse(ready).api}/console/main.js`);
+      assert.deepEqual([response.status, (await response.text()).length > 50_000], [200, true]);
     });
 
     it("stops the load when the command is killed", async () => {

@@ -24,7 +24,13 @@ export const DURATION_PATHS: readonly string[] = [
 ];
 
 /** These places are in every step, wherever it is nested. */
-export const STEP_DURATION_PATHS: readonly string[] = ["timeout", "expect.maxDuration", "until.duration"];
+export const STEP_DURATION_PATHS: readonly string[] = [
+  "timeout",
+  "expect.maxDuration",
+  "until.duration",
+  "stream.interval",
+  "stream.duration",
+];
 
 type Values = Readonly<Record<string, unknown>>;
 

@@ -151,7 +151,7 @@ for (const { name, http, plain, secure } of CLIENTS) {
         const portOf = async (vu) => seenIn(await send(`http://127.0.0.1:${port}`, request, { vu })).port;
         const [first, other, again] = [await portOf(0), await portOf(1), await portOf(0)];
         assert.deepEqual([first === again, first === other], [true, false]);
-        protocols.endIteration({ run: "run", scenario: 0 }, 0);
+        protocols.endIteration("run/0", 0);
         assert.equal((await portOf(0)) === first, pool === "per-vu");
         assert.equal(await portOf(1), other);
         protocols.forget("run/0", [1]);

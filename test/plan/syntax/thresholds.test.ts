@@ -57,7 +57,7 @@ for (const [text, expected] of [
 
 for (const [text, reason] of [
   ["http_req_duraton", /did you mean http_req_duration/],
-  ["grpc_streams", /not measured/],
+  ["grpc_streams", /measured only if the plan has a step with the key grpc/],
   ["ws_connecting", /only if the plan has a step with the key ws/],
   ["toString", /must be one of/],
   ["", /must be a metric/],
