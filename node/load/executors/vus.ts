@@ -327,8 +327,12 @@ export class VusLoad implements ScenarioLoad {
     if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v], user.v < this.#vus);
     if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
     if (isEarly(user, nowMs)) return gate.wake();
+    // Usually the next turn starts all VUs that have become ready, because reading all responses and then writing all
+    // requests takes a fifth less CPU time than alternating. A VU goes on at once only if blocked VUs would take its
+    // place, or if each turn has to search VUs that are ramped down.
+    const goesOn = this.#waiting > 0 || this.#leaving.length > 0;
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
-    if (!this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
+    if (goesOn && !this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       this.#start(user, nowMs, startMs);
       // If this iteration ends at once, no turn is under way that would start the next.
       if (user.isReady) gate.wake();

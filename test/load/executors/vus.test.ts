@@ -169,7 +169,9 @@ test("no VU starts an iteration while the gate is closed, and each idle VU start
   turn(30);
   assert.deepEqual(started.slice(4), [1, 3]);
   end(0);
-  assert.deepEqual(started.slice(6), [0], "with the gate open, the next iteration starts immediately");
+  assert.equal(gate.wakes, 3, "with the gate open, the thread is woken at once");
+  turn(30);
+  assert.deepEqual(started.slice(6), [0]);
 });
 
 test("VUs blocked by the in-flight limit miss as many iterations as running VUs start, and start once unblocked", () => {
