@@ -329,8 +329,8 @@ export class VusLoad implements ScenarioLoad {
     if (isEarly(user, nowMs)) return gate.wake();
     // Usually the next turn starts all VUs that have become ready, because reading all responses and then writing all
     // requests takes a fifth less CPU time than alternating. A VU goes on at once only if blocked VUs would take its
-    // place, or if each turn has to search VUs that are ramped down.
-    const goesOn = this.#waiting > 0 || this.#leaving.length > 0;
+    // place, if each turn has to search VUs that are ramped down, or if it runs a script, which batches its own work.
+    const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || this.#options.scriptNumbers !== undefined;
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (goesOn && !this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       this.#start(user, nowMs, startMs);
