@@ -330,7 +330,7 @@ export class VusLoad implements ScenarioLoad {
     // Usually the next turn starts all VUs that have become ready, because reading all responses and then writing all
     // requests takes a fifth less CPU time than alternating. A VU goes on at once only if blocked VUs would take its
     // place, if each turn has to search VUs that are ramped down, or if it runs a script, which batches its own work.
-    const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || this.#options.scriptNumbers !== undefined;
+    const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || Boolean(this.#options.scriptNumbers);
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (goesOn && !this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       this.#start(user, nowMs, startMs);
