@@ -7,8 +7,8 @@ import { positive } from "./peers/command.ts";
 import { measure } from "./peers/measure.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
-import { write } from "./peers/scripts.ts";
-import { NEEDLE, Target } from "./peers/target.ts";
+import { THREE_STEPS, write } from "./peers/scripts.ts";
+import { Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
 
 export const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -16,15 +16,11 @@ const GRACE_MS = 30_000;
 
 const FLOWS: Readonly<Record<string, readonly object[]>> = {
   "bare GET": [{ get: "/" }],
-  "three steps": [
-    { get: "/search", expect: { status: 200 }, capture: { id: { json: "$.id" } } },
-    { get: "/movies/{{ id }}", expect: { status: 200, body: { contains: NEEDLE } } },
-    { post: "/ratings", json: { id: "{{ id }}", stars: 5 }, expect: { status: 200 } },
-  ],
+  "three steps": THREE_STEPS,
 };
 
-export async function runBaseline(folder: string, flags: { rounds: string; seconds?: string }): Promise<void> {
-  const rounds = positive(flags.rounds, "--rounds");
+export async function runBaseline(folder: string, flags: { rounds?: string; seconds?: string }): Promise<void> {
+  const rounds = positive(flags.rounds ?? "5", "--rounds");
   const seconds = positive(flags.seconds ?? "10", "--seconds");
   const other = resolve(process.env["INIT_CWD"] ?? ".", folder);
   const pins = cores();

@@ -1,21 +1,16 @@
 // Measures the fraction of a run's CPU time that goes into garbage collection, from V8's own trace.
 
-import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
-import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
-import { Target } from "./peers/target.ts";
+import { runOurs, type SteadyFlags, steadyOf, withTarget } from "./ours.ts";
 
 const SECONDS = 10;
 const MAX_PERCENT = 2;
 
-export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
-  const pins = cores();
-  pinSelfToTargetCore(pins);
-  const target = await Target.start(pins.target);
+export function runGarbage(flags: SteadyFlags): Promise<boolean> {
   let text = "";
-  try {
+  return withTarget(async ({ target, pin }) => {
     const load = { url: target.urls.plain, ...steadyOf(flags, SECONDS) };
     const onText = (more: string) => void (text += more);
-    const { summary, cost } = await runOurs(load, { target, pin: pins.generator, nodeFlags: ["--trace-gc"], onText });
+    const { summary, cost } = await runOurs(load, { target, pin, nodeFlags: ["--trace-gc"], onText });
     const pausesMs = Array.from(
       text.matchAll(/ ms: (?:Scavenge|Mark-Compact|Minor).*?, ([\d.]+) \/ [\d.]+ ms/g),
       ([, ms]) => Number(ms),
@@ -27,7 +22,5 @@ export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
     console.log(`${summary.requests.total} requests; garbage collected ${pausesMs.length} times in all threads, in ${sumMs.toFixed(0)} ms:
 ${percent.toFixed(2)} % of the CPU time (limit ${MAX_PERCENT}), ${((sumMs * 1e6) / summary.requests.total).toFixed(0)} ns a request, ${Math.max(...pausesMs).toFixed(1)} ms at most`);
     return percent < MAX_PERCENT;
-  } finally {
-    await target.stop();
-  }
+  });
 }

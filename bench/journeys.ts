@@ -29,8 +29,8 @@ const NESTED = [
 ];
 
 /** Returns true if the goal is met. */
-export async function runJourneys(flags: { rounds: string; seconds?: string }): Promise<boolean> {
-  const rounds = positive(flags.rounds, "--rounds");
+export async function runJourneys(flags: { rounds?: string; seconds?: string }): Promise<boolean> {
+  const rounds = positive(flags.rounds ?? "5", "--rounds");
   const seconds = positive(flags.seconds ?? "10", "--seconds");
   const pins = cores();
   pinSelfToTargetCore(pins);

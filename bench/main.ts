@@ -5,28 +5,35 @@ import { runBaseline } from "./baseline.ts";
 import { runData } from "./data.ts";
 import { printFigures } from "./figures.ts";
 import { runGarbage } from "./garbage.ts";
+import { runGrowth } from "./growth.ts";
 import { runJourneys } from "./journeys.ts";
 import { runMemory } from "./memory.ts";
-import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
+import { runPeers, type PeersFlags, runRow, writeDocs } from "./peers/command.ts";
+import { WORKLOADS } from "./peers/workloads.ts";
 import { runReceiver } from "./receiver.ts";
-import { runScripts } from "./scripts/compare.ts";
+import { runScripts } from "./scripts.ts";
 import { runStart } from "./start.ts";
 import { runSteady } from "./steady.ts";
+import { runThink } from "./think.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
 
   peers       Compare requests per CPU-second with every installed load generator. This is the default.
-              --only bare,tls,open,h2  --tools loadswarm,wrk,…  --rounds 5  --seconds 10  --json FILE
+              --only bare,tls,…  --tools loadswarm,wrk,…  --rounds 3  --seconds 10  --json FILE
+  row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
+              ${WORKLOADS.join(", ")}.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET and a three-step flow.
               --rounds 5  --seconds 10
-  scripts     Compare k6 scripts with real k6: requests per CPU-second, the memory of 10,000 VUs, and the start.
-              --only recorded,get,flow,memory,start  --rounds 2  --seconds 12
+  scripts     Compare a script with real k6 in the memory of 10,000 VUs and the time until its first request.
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
-  memory      Measure how resident memory grows at a constant rate.
+  think       Show the times that are reported for 10,000 VUs that think for a second between requests.
+  growth      Compare the cost at the usual size and at ten times as many VUs, steps, series, bytes and seconds.
+              --only vus,steps,series,size,duration
+  memory [h1|h2|script]  Measure how resident memory grows at a constant rate.
               --rate 20000  --seconds 600
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
@@ -51,7 +58,7 @@ const { values, positionals } = parseArgs({
   options: {
     only: { type: "string" },
     tools: { type: "string" },
-    rounds: { type: "string", default: "5" },
+    rounds: { type: "string" },
     seconds: { type: "string" },
     rate: { type: "string", default: "20000" },
     precision: { type: "string", default: "normal" },
@@ -59,16 +66,19 @@ const { values, positionals } = parseArgs({
     help: { type: "boolean", default: false },
   },
 });
-const [what = "peers", file] = positionals;
+const [what = "peers", file, tool] = positionals;
 
 if (values.help) console.log(USAGE);
 else if (what === "peers") await runPeers(values as PeersFlags);
+else if (what === "row" && file !== undefined) await runRow(file, tool, values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
 else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
-else if (what === "scripts") process.exitCode = (await runScripts(process.argv.slice(2))) ? 0 : 1;
+else if (what === "scripts") process.exitCode = (await runScripts()) ? 0 : 1;
 else if (what === "journeys") process.exitCode = (await runJourneys(values)) ? 0 : 1;
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;
-else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1;
+else if (what === "memory") process.exitCode = (await runMemory(file ?? "h1", values)) ? 0 : 1;
+else if (what === "think") await runThink();
+else if (what === "growth") process.exitCode = (await runGrowth(values.only)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
 else if (what === "receiver") await runReceiver();
 else if (what === "start") await runStart(file);

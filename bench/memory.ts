@@ -1,8 +1,17 @@
 // Checks that memory stays flat at a constant rate, by the slope of resident memory after start-up.
 
-import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
-import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
-import { Target } from "./peers/target.ts";
+import {
+  type OursOptions,
+  type Result,
+  runFile,
+  runOurs,
+  type Steady,
+  type SteadyFlags,
+  steadyOf,
+  withTarget,
+} from "./ours.ts";
+import { GET_AND_CHECK } from "./peers/k6-sources.ts";
+import { write } from "./peers/scripts.ts";
 
 const SECONDS = 600;
 /**
@@ -12,25 +21,32 @@ const SECONDS = 600;
 const SETTLING_SECONDS = 60;
 const MAX_MB_PER_MINUTE = 1;
 
-export async function runMemory(flags: SteadyFlags): Promise<boolean> {
+type Load = (steady: Omit<Steady, "url">, options: OursOptions) => Promise<Result>;
+
+const LOADS: Readonly<Record<string, Load>> = {
+  h1: (steady, options) => runOurs({ ...steady, url: options.target.urls.plain }, options),
+  h2: (steady, options) => runOurs({ ...steady, url: options.target.urls.h2 }, options, { http: { version: 2 } }),
+  script({ rate, seconds }, options) {
+    const { folder, urls } = options.target;
+    const one = { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, preAllocatedVUs: 1000 };
+    const source = `${GET_AND_CHECK}export const options = ${JSON.stringify({ scenarios: { one } })};\n`;
+    return runFile([write(folder, "script.js", source), "-e", `BASE=${urls.plain}`], seconds, options);
+  },
+};
+
+export async function runMemory(name: string, flags: SteadyFlags): Promise<boolean> {
+  if (!Object.hasOwn(LOADS, name)) throw new Error(`memory: ${name} is not one of ${Object.keys(LOADS).join(", ")}`);
   const steady = steadyOf(flags, SECONDS);
   const { rate, seconds } = steady;
-  const pins = cores();
-  pinSelfToTargetCore(pins);
-  const target = await Target.start(pins.target);
   const resident: number[] = [];
-  try {
-    const load = { url: target.urls.plain, ...steady };
-    const { summary } = await runOurs(load, { target, pin: pins.generator, onMemory: (value) => resident.push(value) });
-    const settled = resident.slice(Math.min(SETTLING_SECONDS, Math.floor(seconds / 4)), seconds);
-    const slope = slopeOf(settled) * 60;
-    console.log(`rate ${rate}/s for ${seconds} s: ${summary.requests.total} requests, verdict ${summary.generator.verdict}
+  const onMemory = (residentMB: number): void => void resident.push(residentMB);
+  const { summary } = await withTarget((options) => LOADS[name]!(steady, { ...options, onMemory }));
+  const settled = resident.slice(Math.min(SETTLING_SECONDS, Math.floor(seconds / 4)), seconds);
+  const slope = slopeOf(settled) * 60;
+  console.log(`${name} at ${rate}/s for ${seconds} s: ${summary.requests.total} requests, verdict ${summary.generator.verdict}
 resident, MB, in tenths of the time: ${tenths(resident.slice(0, seconds)).join(" ")}
 slope after the settling: ${slope.toFixed(3)} MB/min (limit ${MAX_MB_PER_MINUTE})`);
-    return slope < MAX_MB_PER_MINUTE;
-  } finally {
-    await target.stop();
-  }
+  return slope < MAX_MB_PER_MINUTE;
 }
 
 /** Returns the slope of the least-squares line through the values, per sample. */

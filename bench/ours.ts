@@ -1,13 +1,15 @@
 // Runs `loadswarm run` as a separate process against the benchmark's nginx, and returns its summary and its cost.
 
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { MALLOC } from "../node/cli/heap.ts";
 import type { Summary } from "../node/core/summary-type.ts";
 import { positive } from "./peers/command.ts";
 import { type Cost, type Listener, measure } from "./peers/measure.ts";
-import { type Pin, pinned } from "./peers/pin.ts";
-import type { Target } from "./peers/target.ts";
+import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
+import { write } from "./peers/scripts.ts";
+import { Target } from "./peers/target.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const GRACE_MS = 60_000;
@@ -37,30 +39,51 @@ export function steadyOf({ rate, seconds, precision }: SteadyFlags, usualSeconds
   return { rate: positive(rate, "--rate"), seconds: positive(seconds ?? String(usualSeconds), "--seconds"), precision };
 }
 
-/** Runs a constant rate on one load thread. */
-export async function runOurs(
-  load: Steady,
-  options: OursOptions,
-): Promise<{ readonly summary: Summary; readonly cost: Cost }> {
+export interface Result {
+  readonly summary: Summary;
+  readonly cost: Cost;
+}
+
+/** Runs a constant rate on one load thread. `more` has further keys of the scenario. */
+export function runOurs({ url, rate, seconds, precision }: Steady, options: OursOptions, more = {}): Promise<Result> {
+  const scenario = { executor: "constant-arrival-rate", rate, flow: [{ get: "/" }], ...more };
+  return runScenario(scenario, seconds, options, { target: url, precision });
+}
+
+/** Runs a plan with one scenario on one load thread. `more` has further keys of the plan. */
+export function runScenario(scenario: object, seconds: number, options: OursOptions, more = {}): Promise<Result> {
+  const { folder, urls, authority } = options.target;
+  const scenarios = { one: { duration: `${seconds}s`, gracefulStop: "5s", ...scenario } };
+  const plan = { name: "bench", target: urls.plain, scenarios, ...more };
+  const tls = plan.target.startsWith("https:") ? { tls: { ca: basename(authority) } } : {};
+  return runFile([write(folder, "plan.json", JSON.stringify({ ...plan, ...tls }))], seconds, options);
+}
+
+/** `args` name a plan or a script that lasts `seconds`. */
+export async function runFile(args: readonly string[], seconds: number, options: OursOptions): Promise<Result> {
   const { folder } = options.target;
-  const { url, rate, seconds, precision } = load;
-  const scenario = {
-    executor: "constant-arrival-rate",
-    rate,
-    duration: `${seconds}s`,
-    gracefulStop: "5s",
-    flow: [{ get: "/" }],
-  };
-  const plan = { name: "steady", target: url, precision, scenarios: { steady: scenario } };
-  writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
   const json = join(folder, "summary.json");
+  rmSync(json, { force: true });
   const node = [process.execPath, ...(options.nodeFlags ?? []), join(ROOT, "node/main.ts")];
-  const argv = pinned(options.pin, [...node, "run", join(folder, "plan.json"), "--workers", "1", "--json", json]);
-  const env = { NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node") };
+  const argv = pinned(options.pin, [...node, "run", ...args, "--workers", "1", "--json", json]);
+  // The launcher sets the same variables.
+  const env = { NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node"), ...MALLOC };
   const cost = await measure({ argv, env, cwd: folder }, seconds * 1000 + GRACE_MS, options);
   try {
     return { summary: JSON.parse(readFileSync(json, "utf8")) as Summary, cost };
   } catch (cause) {
     throw new Error(`loadswarm run gave no summary: ${cost.output}`, { cause });
+  }
+}
+
+/** Starts nginx on one core for as long as `use` takes, and leaves the other core to loadswarm. */
+export async function withTarget<T>(use: (options: OursOptions) => Promise<T>): Promise<T> {
+  const pins = cores();
+  pinSelfToTargetCore(pins);
+  const target = await Target.start(pins.target);
+  try {
+    return await use({ target, pin: pins.generator });
+  } finally {
+    await target.stop();
   }
 }

@@ -2,10 +2,8 @@
 // arrived.
 
 import type { Trend } from "../node/core/summary-type.ts";
-import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
+import { runOurs, type SteadyFlags, steadyOf, withTarget } from "./ours.ts";
 import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
-import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
-import { Target } from "./peers/target.ts";
 import { stolenSeconds } from "./stolen.ts";
 
 const SECONDS = 60;
@@ -13,17 +11,14 @@ const SECONDS = 60;
 const LIMITS_MS: Readonly<Record<string, number>> = { normal: 1.5, high: 0.9 };
 
 /** Returns true if all counts are equal, nothing was dropped and the pacing error is within its limit. */
-export async function runSteady(flags: SteadyFlags): Promise<boolean> {
+export function runSteady(flags: SteadyFlags): Promise<boolean> {
   const steady = steadyOf(flags, SECONDS);
   const { rate, seconds, precision } = steady;
-  const pins = cores();
-  pinSelfToTargetCore(pins);
-  const target = await Target.start(pins.target);
-  try {
+  return withTarget(async ({ target, pin }) => {
     const load = { url: target.urls.logged, ...steady };
-    const stolenBefore = stolenSeconds(pins.generator);
-    const { summary, cost } = await runOurs(load, { target, pin: pins.generator });
-    const stolen = share(stolenBefore, stolenSeconds(pins.generator), seconds);
+    const stolenBefore = stolenSeconds(pin);
+    const { summary, cost } = await runOurs(load, { target, pin });
+    const stolen = share(stolenBefore, stolenSeconds(pin), seconds);
     const times = target.takeLog();
     const { scheduled, started, dropped } = summary.iterations;
     const lost = Object.values(dropped).reduce((sum, count) => sum + count, 0);
@@ -43,9 +38,7 @@ stolen            ${stolen} of the generator's core by the hypervisor: in that t
       [started, summary.requests.total, times.length].every((count) => count === scheduled);
     console.log(isExact ? "all counts are the same" : "THE COUNTS DIFFER");
     return isExact && pacing["p(99)"] <= limitMs;
-  } finally {
-    await target.stop();
-  }
+  });
 }
 
 function share(before: number | null, after: number | null, seconds: number): string {

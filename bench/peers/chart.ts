@@ -2,8 +2,7 @@
 // factor of a hundred.
 
 import { type Comparison, figuresOf, OURS } from "./results.ts";
-import { TITLES } from "./table.ts";
-import { COLUMNS } from "./task.ts";
+import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
 
 const WIDTH = 760;
 const LEFT = 100;
@@ -15,7 +14,7 @@ const TITLE = 34;
 const MIN_VALUE = 1000;
 
 export function chart(comparison: Comparison): string {
-  const groups = COLUMNS.map((column) => ({ column, figures: figuresOf(comparison, column) })).filter(
+  const groups = WORKLOADS.map((workload) => ({ workload, figures: figuresOf(comparison, workload) })).filter(
     ({ figures }) => figures.length > 0,
   );
   const max = Math.max(
@@ -29,9 +28,9 @@ export function chart(comparison: Comparison): string {
     );
   let y = 0;
   const parts: string[] = [];
-  for (const { column, figures } of groups) {
+  for (const { workload, figures } of groups) {
     y += TITLE;
-    parts.push(`<text x="${LEFT}" y="${y - 10}" class="title">${TITLES[column]}</text>`);
+    parts.push(`<text x="${LEFT}" y="${y - 10}" class="title">${DESCRIPTIONS[workload].title}</text>`);
     for (const { tool, perCpuSecond, ratio } of figures) {
       const middle = y + BAR / 2 + 4;
       const end = LEFT + length(perCpuSecond);

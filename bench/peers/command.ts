@@ -1,19 +1,19 @@
-// Implements `npm run bench -- peers`, which prints a comparison, and `npm run bench -- docs`, which puts one into the
+// Implements `npm run bench -- peers`, and `row`, which print a comparison, and `npm run bench -- docs`, which puts one into the
 // manual.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
-import { type Comparison, figuresOf } from "./results.ts";
+import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { documentOf, textTable } from "./table.ts";
-import { COLUMNS } from "./task.ts";
 import { TOOLS } from "./tools.ts";
+import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
 
 export interface PeersFlags {
   readonly only?: string;
   readonly tools?: string;
-  readonly rounds: string;
+  readonly rounds?: string;
   readonly seconds?: string;
   readonly json?: string;
 }
@@ -22,15 +22,26 @@ const DOCUMENT = fileURLToPath(new URL("../../docs/benchmarks.md", import.meta.u
 const CHART = fileURLToPath(new URL("../../docs/benchmarks.svg", import.meta.url));
 const GENERATED = /(?<=<!-- generated: results -->).*(?=<!-- end: results -->)/s;
 const SECONDS = 10;
+const ROUNDS = 3;
 
 export async function runPeers(flags: PeersFlags): Promise<void> {
   const note = (line: string) => console.error(line);
   const comparison = await compare(choiceOf(flags), note);
-  for (const column of COLUMNS) {
-    const figures = figuresOf(comparison, column);
-    if (figures.length > 0) console.log(textTable(column, figures));
+  for (const workload of WORKLOADS) {
+    const figures = figuresOf(comparison, workload);
+    if (figures.length > 0) console.log(textTable(workload, figures));
   }
   if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(comparison, null, 1)}\n`);
+}
+
+/** Compares one workload with one tool, which takes a little over a minute. */
+export async function runRow(name: string, tool: string | undefined, flags: PeersFlags): Promise<void> {
+  const [workload] = among(name, WORKLOADS, "row");
+  const peers = TOOLS.filter((each) => each.name !== OURS && each.workloads.includes(workload!)).map(
+    (each) => each.name,
+  );
+  const [peer] = among(tool ?? Object.keys(DESCRIPTIONS[workload!].goals)[0]!, peers, `row ${name}`);
+  await runPeers({ ...flags, only: workload!, tools: `${OURS},${peer!}` });
 }
 
 /** Writes the results that `runPeers` saved as JSON into docs/benchmarks.md and its chart. */
@@ -48,14 +59,14 @@ export function writeDocs(file: string): void {
 function choiceOf({ only, tools, rounds, seconds }: PeersFlags): Choice {
   const names = TOOLS.map(({ name }) => name);
   return {
-    columns: only === undefined ? COLUMNS : among(only, COLUMNS, "--only"),
+    workloads: only === undefined ? WORKLOADS : among(only, WORKLOADS, "--only"),
     tools: tools === undefined ? null : among(tools, names, "--tools"),
-    rounds: positive(rounds, "--rounds"),
+    rounds: positive(rounds ?? String(ROUNDS), "--rounds"),
     seconds: positive(seconds ?? String(SECONDS), "--seconds"),
   };
 }
 
-function among<T extends string>(list: string, known: readonly T[], flag: string): T[] {
+export function among<T extends string>(list: string, known: readonly T[], flag: string): T[] {
   return list.split(",").map((word) => {
     const found = known.find((each) => each === word);
     if (found === undefined) throw new Error(`${flag}: ${word} is not one of ${known.join(", ")}`);

@@ -1,16 +1,17 @@
 // Runs every load generator once per round, in a different order each round, and records what each one cost.
 
 import { cpus, loadavg, release } from "node:os";
+import { EXIT } from "../../node/common/errors.ts";
 import { measure } from "./measure.ts";
 import { pacingOf } from "./pacing.ts";
 import { cores, pinSelfToTargetCore, type Pin, pinned } from "./pin.ts";
 import { type Comparison, perCpuSecond, type Sample } from "./results.ts";
 import { Target } from "./target.ts";
-import { type Column, COLUMNS, type Task } from "./task.ts";
 import { commandOf, CONNECTIONS, findTool, type Tool, TOOLS, versionOf } from "./tools.ts";
+import { DESCRIPTIONS, type Workload, WORKLOADS, type Task } from "./workloads.ts";
 
 export interface Choice {
-  readonly columns: readonly Column[];
+  readonly workloads: readonly Workload[];
   /** These are the names of the tools to run. Null selects all of them. */
   readonly tools: readonly string[] | null;
   readonly rounds: number;
@@ -45,12 +46,12 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
   const samples: Sample[] = [];
   try {
     const jobs = planned(choice, candidates);
-    await warmUp(candidates, target);
+    await warmUp(candidates, choice.workloads, target);
     note(
       `${jobs.length} runs of ${choice.seconds} s, about ${Math.ceil((jobs.length * (choice.seconds + AROUND_SECONDS)) / 60)} minutes`,
     );
-    for (const [done, { round, column, candidate }] of jobs.entries()) {
-      const sample = await once(candidate, { round, column, seconds: choice.seconds }, target, pins.generator, note);
+    for (const [done, { round, workload, candidate }] of jobs.entries()) {
+      const sample = await once(candidate, { round, workload, seconds: choice.seconds }, target, pins.generator, note);
       if (sample === null) continue;
       samples.push(sample);
       note(`${done + 1}/${jobs.length} round ${round} ${shown(sample)}`);
@@ -59,7 +60,7 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
     await target.stop();
   }
   return {
-    schema: "loadswarm.bench/1",
+    schema: "loadswarm.bench/2",
     startedAt,
     machine: {
       cpu: cpus()[0]!.model.trim(),
@@ -75,41 +76,42 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
       name: tool.name,
       version: versionOf(tool, path),
       rate: tool.rate ?? null,
-      without: tool.without ?? "",
+      without: tool.without ?? {},
     })),
     missing,
     samples,
   };
 }
 
-/** Runs loadswarm once without measuring it, because the first start of a new version fills the compile cache. */
-async function warmUp(candidates: readonly Candidate[], target: Target): Promise<void> {
+/** Runs loadswarm without measuring it, because the first use of a module fills the compile cache. */
+async function warmUp(candidates: readonly Candidate[], workloads: readonly Workload[], target: Target): Promise<void> {
   const ours = candidates.find(({ tool }) => tool.binary === null);
   if (ours === undefined) return;
-  const task: Task = { column: "bare", url: target.urls.plain, seconds: 1, rate: 0, target };
-  await measure(commandOf(ours.tool, ours.path, task), GRACE_MS);
+  for (const workload of workloads) {
+    const task: Task = { workload, url: target.urls[DESCRIPTIONS[workload].port], seconds: 1, rate: 100, target };
+    await measure(commandOf(ours.tool, ours.path, task), GRACE_MS);
+  }
 }
 
 /** Rotates the order of the tools in each round, so that no tool always runs first. */
-function planned({ columns, rounds }: Choice, candidates: readonly Candidate[]) {
+function planned({ workloads, rounds }: Choice, candidates: readonly Candidate[]) {
   return Array.from({ length: rounds }, (_, i) => i + 1).flatMap((round) =>
-    COLUMNS.filter((column) => columns.includes(column)).flatMap((column) => {
-      const all = candidates.filter(({ tool }) => tool.columns.includes(column));
-      return all.map((_, i) => ({ round, column, candidate: all[(i + round - 1) % all.length]! }));
+    WORKLOADS.filter((workload) => workloads.includes(workload)).flatMap((workload) => {
+      const all = candidates.filter(({ tool }) => tool.workloads.includes(workload));
+      return all.map((_, i) => ({ round, workload, candidate: all[(i + round - 1) % all.length]! }));
     }),
   );
 }
 
 async function once(
   { tool, path }: Candidate,
-  { round, column, seconds }: { readonly round: number; readonly column: Column; readonly seconds: number },
+  { round, workload, seconds }: { readonly round: number; readonly workload: Workload; readonly seconds: number },
   target: Target,
   pin: Pin,
   note: (line: string) => void,
 ): Promise<Sample | null> {
-  const { urls } = target;
-  const url = { bare: urls.plain, tls: urls.tls, open: urls.logged, h2: urls.h2 }[column];
-  const task: Task = { column, url, seconds, rate: tool.rate ?? 0, target };
+  const url = target.urls[DESCRIPTIONS[workload].port];
+  const task: Task = { workload, url, seconds, rate: tool.rate ?? 0, target };
   const command = commandOf(tool, path, task);
   target.takeLog();
   const before = await target.counted();
@@ -118,18 +120,17 @@ async function once(
   const wallSeconds = (performance.now() - from) / 1000;
   const requests = (await target.counted()) - before - 1;
   const times = target.takeLog();
-  if (cost.exitCode === null || requests < seconds || Number.isNaN(cost.userSeconds)) {
+  if (!isDone(cost.exitCode) || requests < seconds || Number.isNaN(cost.userSeconds)) {
     note(
-      `${tool.name}, ${column}: discarded (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.output, 3)}`,
+      `${tool.name}, ${workload}: discarded (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.output, 3)}`,
     );
     return null;
   }
-  if (cost.exitCode !== 0) note(`${tool.name}, ${column}: exit code ${cost.exitCode}: ${lastOf(cost.output, 1)}`);
   const { userSeconds, systemSeconds, peakMB, exitCode } = cost;
-  const pacing = column === "open" && task.rate > 0 ? pacingOf(times, task.rate) : null;
+  const pacing = workload === "open" && task.rate > 0 ? pacingOf(times, task.rate) : null;
   return {
     round,
-    column,
+    workload,
     tool: tool.name,
     requests,
     wallSeconds,
@@ -141,13 +142,18 @@ async function once(
   };
 }
 
+/** A failed check fails a threshold. A run that only dropped some arrivals still has a true cost per request. */
+function isDone(exitCode: number | null): boolean {
+  return exitCode === EXIT.pass || exitCode === EXIT.rateNotMet;
+}
+
 function lastOf(output: string, lines: number): string {
   return output.trim().split("\n").slice(-lines).join(" | ");
 }
 
 function shown(sample: Sample): string {
-  const { column, tool, requests, userSeconds, systemSeconds, wallSeconds, peakMB } = sample;
+  const { workload, tool, requests, userSeconds, systemSeconds, wallSeconds, peakMB } = sample;
   const cost = `${Math.round(perCpuSecond(sample)).toLocaleString("en-US").padStart(8)} requests/CPU-s`;
   const cpu = `${(userSeconds + systemSeconds).toFixed(2)} CPU-s of ${wallSeconds.toFixed(1)} s`;
-  return `${column.padEnd(4)} ${tool.padEnd(10)} ${cost}  ${requests} in ${cpu}, ${peakMB.toFixed(0)} MB`;
+  return `${workload.padEnd(11)} ${tool.padEnd(10)} ${cost}  ${requests} in ${cpu}, ${peakMB.toFixed(0)} MB`;
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the load generators that `npm run bench` compares with into ${LOADSWARM_BENCH:-~/.cache/loadswarm-bench}/bin.
 # Arguments select some of them by name, and tools that are already installed are kept. It needs apt-get for nginx, wrk,
-# ab and h2load, Go for hey, vegeta and k6, Rust for oha, npm for autocannon and artillery, and Python for locust.
+# ab, h2load and hey, micromamba for k6, npm for autocannon and artillery, and Python for locust. None of these package
+# vegeta or oha, so they are built from source with Go and Rust.
 # Versions are pinned so that figures from different days are comparable.
 set -uo pipefail
 root="${LOADSWARM_BENCH:-$HOME/.cache/loadswarm-bench}"
@@ -23,8 +24,13 @@ from_go() {
   (cd "$dir" && quietly go build -p 1 -o "$bin/$1" .)
 }
 
+from_conda() {
+  [ -x "$bin/$1" ] && return
+  quietly micromamba create -y -p "$root/$1" --override-channels -c conda-forge "$1=$2" && ln -sfn "$root/$1/bin/$1" "$bin/$1"
+}
+
 from_cargo() {
-  [ -x "$bin/$1" ] || quietly cargo install --locked -j 1 --root "$root/$1" "$1@$2" && ln -sfn "$root/$1/bin/$1" "$bin/$1"
+  [ -x "$bin/$1" ] || quietly cargo install --locked --root "$root/$1" "$1@$2" && ln -sfn "$root/$1/bin/$1" "$bin/$1"
 }
 
 from_npm() {
@@ -41,12 +47,11 @@ from_python() {
 
 get() {
   case "$1" in
-    nginx | wrk) from_debian "$1" "$1" ;;
+    nginx | wrk | hey) from_debian "$1" "$1" ;;
     ab) from_debian ab apache2-utils ;;
     h2load) from_debian h2load nghttp2-client ;;
-    hey) from_go hey github.com/rakyll/hey v0.1.5 ;;
     vegeta) from_go vegeta github.com/tsenart/vegeta/v12 v12.12.0 ;;
-    k6) from_go k6 go.k6.io/k6 v1.8.1 ;;
+    k6) from_conda k6 1.2.3 ;;
     oha) from_cargo oha 1.16.0 ;;
     autocannon) from_npm autocannon 9.0.0 ;;
     artillery) from_npm artillery 2.0.34 ;;

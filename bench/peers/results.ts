@@ -1,11 +1,11 @@
 // Defines the JSON result of a comparison and computes the figures that follow from it.
 
 import type { Pacing } from "./pacing.ts";
-import type { Column } from "./task.ts";
+import type { Workload } from "./workloads.ts";
 
 export interface Sample {
   readonly round: number;
-  readonly column: Column;
+  readonly workload: Workload;
   readonly tool: string;
   /** The target counted this many requests. */
   readonly requests: number;
@@ -19,7 +19,7 @@ export interface Sample {
 }
 
 export interface Comparison {
-  readonly schema: "loadswarm.bench/1";
+  readonly schema: "loadswarm.bench/2";
   readonly startedAt: string;
   readonly machine: {
     readonly cpu: string;
@@ -37,7 +37,7 @@ export interface Comparison {
     readonly name: string;
     readonly version: string;
     readonly rate: number | null;
-    readonly without: string;
+    readonly without: Readonly<Partial<Record<Workload, string>>>;
   }[];
   readonly missing: readonly string[];
   readonly samples: readonly Sample[];
@@ -67,13 +67,15 @@ export function perCpuSecond({ requests, userSeconds, systemSeconds }: Sample): 
 }
 
 /** Returns the figures of one workload, with loadswarm first and the other tools from cheapest to most expensive. */
-export function figuresOf({ samples, settings }: Comparison, column: Column): Figure[] {
+export function figuresOf({ samples, settings }: Comparison, workload: Workload): Figure[] {
   const own = new Map(
-    samples.filter((one) => one.column === column && one.tool === OURS).map((one) => [one.round, perCpuSecond(one)]),
+    samples
+      .filter((one) => one.workload === workload && one.tool === OURS)
+      .map((one) => [one.round, perCpuSecond(one)]),
   );
-  const tools = new Set(samples.filter((one) => one.column === column).map((one) => one.tool));
+  const tools = new Set(samples.filter((one) => one.workload === workload).map((one) => one.tool));
   const figures = [...tools].map((tool) => {
-    const all = samples.filter((one) => one.column === column && one.tool === tool);
+    const all = samples.filter((one) => one.workload === workload && one.tool === tool);
     const ratios = all.flatMap((one) => (own.has(one.round) ? [own.get(one.round)! / perCpuSecond(one)] : []));
     const of = (value: (one: Sample) => number) => median(all.map(value));
     const paced = all.flatMap((one) => (one.pacing === null ? [] : [one.pacing]));

@@ -1,9 +1,10 @@
 // Writes the same test in the script format of each load generator.
 
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { NEEDLE } from "./target.ts";
-import type { Task } from "./task.ts";
+import { basename, join } from "node:path";
+import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
+import { K6_SOURCES } from "./k6-sources.ts";
+import type { Task, Workload } from "./workloads.ts";
 
 /** With HTTP/2, all concurrent requests are multiplexed over this many connections. */
 export const H2_CONNECTIONS = 4;
@@ -19,49 +20,62 @@ export function write(folder: string, name: string, text: string): string {
  * Returns the URL to request. In the open-loop workload it contains `value`, the tool's expression for a value that
  * changes with every request.
  */
-function urlOf({ column, url }: Task, value: string): string {
-  return column === "open" ? `${url}/movies/${value}` : `${url}/`;
+function urlOf({ workload, url }: Task, value: string): string {
+  return workload === "open" ? `${url}/movies/${value}` : `${url}/`;
+}
+
+export const THREE_STEPS: readonly object[] = [
+  { get: "/search", expect: { status: 200 }, capture: { id: { json: "$.id" } } },
+  { get: "/movies/{{ id }}", expect: { status: 200, json: { "$.title": NEEDLE } } },
+  {
+    post: "/ratings",
+    headers: { Authorization: "Bearer user-{{ vu }}" },
+    json: { id: "{{ id }}", key: "{{ uuid }}", stars: 5 },
+    expect: { status: 200 },
+  },
+];
+
+export const CATALOG_CHECKS = { status: 200, json: { [`$.items[${CHECKED_ITEM}].title`]: titleOf(CHECKED_ITEM) } };
+
+const FLOWS: Readonly<Partial<Record<Workload, readonly object[]>>> = {
+  flow: THREE_STEPS,
+  json: [{ get: CATALOG_PATH, expect: CATALOG_CHECKS }],
+  open: [{ get: "/movies/{{ iterationInTest }}", expect: { status: 200, body: { contains: NEEDLE } } }],
+};
+
+function executorOf({ workload, seconds, rate }: Task, connections: number): object {
+  return workload === "open"
+    ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s` }
+    : { executor: "constant-vus", vus: connections, duration: `${seconds}s` };
 }
 
 export function ourPlan(task: Task, connections: number): string {
-  const { column, url, seconds, rate } = task;
-  const executor =
-    column === "open"
-      ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s` }
-      : { executor: "constant-vus", vus: connections, duration: `${seconds}s` };
-  const get = urlOf(task, "{{ iterationInTest }}").slice(url.length);
-  const step = column === "open" ? { get, expect: { status: 200, body: { contains: NEEDLE } } } : { get };
-  const http = column === "h2" ? { http: { version: 2, streams: connections / H2_CONNECTIONS } } : {};
+  const { workload, url, target } = task;
+  const flow = FLOWS[workload];
+  const http = workload === "h2" ? { http: { version: 2, streams: connections / H2_CONNECTIONS } } : {};
+  const scenario = { ...executorOf(task, connections), ...http, gracefulStop: "1s", flow: flow ?? [{ get: "/" }] };
   return JSON.stringify({
-    name: column,
+    name: workload,
     target: url,
-    scenarios: { [column]: { ...executor, ...http, gracefulStop: "1s", flow: [step] } },
+    ...(url.startsWith("https:") ? { tls: { ca: basename(target.authority) } } : {}),
+    scenarios: { [workload]: scenario },
+    thresholds: flow === undefined ? { http_req_failed: ["rate==0"] } : { checks: ["rate==1"] },
   });
 }
 
 export function k6Script(task: Task, connections: number): string {
-  const { column, seconds, rate } = task;
-  const open = column === "open";
-  const max = { preAllocatedVUs: connections, maxVUs: connections };
-  const scenario = open
-    ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, ...max }
-    : { executor: "constant-vus", vus: connections, duration: `${seconds}s` };
-  const path = urlOf(task, "${exec.scenario.iterationInTest}");
-  const body = open
-    ? `check(http.get(\`${path}\`, { tags: { name: "movie" } }), { title: (r) => r.status === 200 && r.body.includes("${NEEDLE}") });`
-    : `http.get("${path}");`;
-  return `import http from "k6/http";
-import exec from "k6/execution";
-import { check } from "k6";
-export const options = ${JSON.stringify({ discardResponseBodies: !open, insecureSkipTLSVerify: true, scenarios: { one: scenario } })};
-export default function () { ${body} }
-`;
+  const { workload } = task;
+  const vus = workload === "open" ? { preAllocatedVUs: connections, maxVUs: connections } : {};
+  // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.
+  const scenarios = { one: { ...executorOf(task, connections), ...vus, gracefulStop: "0s" } };
+  const rest = workload === "bare" ? { discardResponseBodies: true } : { thresholds: { checks: ["rate==1"] } };
+  return `${K6_SOURCES[workload]!}export const options = ${JSON.stringify({ scenarios, ...rest })};\n`;
 }
 
 export function locustScript(task: Task): string {
   const path = new URL(urlOf(task, "x")).pathname;
   const once =
-    task.column === "open"
+    task.workload === "open"
       ? `        self.n += 1
         with self.client.get(f"${path.slice(0, -1)}{self.n}", name="movie", catch_response=True) as r:
             if "${NEEDLE}" not in r.text:
@@ -83,8 +97,8 @@ ${once}
  * Artillery has no closed loop, so its script lets users arrive up to a limit and has each of them repeat the request.
  */
 export function artilleryScript(task: Task, connections: number): string {
-  const { column, url, seconds, rate } = task;
-  const open = column === "open";
+  const { workload, url, seconds, rate } = task;
+  const open = workload === "open";
   const phase = open
     ? { duration: seconds, arrivalRate: rate }
     : { duration: seconds, arrivalRate: 30, maxVusers: connections };

@@ -5,13 +5,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileS
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CATALOG_PATH, catalogDirectives, LARGE_CATALOG_PATH, MOVIE } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
-
-/** Every response has this body, in which a body check looks for `NEEDLE`. */
-const BODY = '{"id":"tt0133093","title":"The Matrix","year":1999}';
-export const NEEDLE = "The Matrix";
 
 export interface Urls {
   readonly plain: string;
@@ -26,7 +23,6 @@ export class Target {
   /** This is the path of the CA certificate that signed the certificate of the TLS ports. */
   readonly authority: string;
   readonly folder: string;
-  readonly body = BODY;
   readonly #process: ChildProcess;
 
   private constructor(folder: string, urls: Urls, process: ChildProcess) {
@@ -100,13 +96,14 @@ export class Target {
 
 /** Returns nginx's configuration. The access log is unbuffered, so a request appears in it at once. */
 function configuration(folder: string, [plain, logged, tls, h2]: readonly [number, number, number, number]): string {
-  const response = `default_type application/json; return 200 '${BODY}';`;
+  const response = `default_type application/json; return 200 '${MOVIE}';`;
   const secured = `ssl_certificate ${folder}/server.pem; ssl_certificate_key ${folder}/server.key;`;
   return `
     worker_processes 1;
     pid ${folder}/nginx.pid;
     error_log ${folder}/error.log;
-    events { worker_connections 8192; }
+    worker_rlimit_nofile 131072;
+    events { worker_connections 65536; }
     http {
       log_format instant '$msec';
       access_log off;
@@ -120,6 +117,8 @@ function configuration(folder: string, [plain, logged, tls, h2]: readonly [numbe
       server {
         listen 127.0.0.1:${plain} backlog=4096;
         location / { ${response} }
+        location ${CATALOG_PATH} { default_type application/json; ${catalogDirectives(1)} }
+        location ${LARGE_CATALOG_PATH} { default_type application/json; ${catalogDirectives(10)} }
         location /status { stub_status; }
       }
       server {

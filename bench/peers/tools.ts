@@ -7,7 +7,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
-import type { Column, Task } from "./task.ts";
+import { type Task, type Workload, WORKLOADS } from "./workloads.ts";
 
 /** Every tool uses this many connections, or this many VUs with one connection each. */
 export const CONNECTIONS = 64;
@@ -16,20 +16,20 @@ export interface Tool {
   readonly name: string;
   /** This is the name of the tool's executable, or null for loadswarm. */
   readonly binary: string | null;
-  readonly columns: readonly Column[];
+  readonly workloads: readonly Workload[];
   /**
    * In the open-loop workload the tool is given this rate, which it can hold on one core with some headroom. With 0 it
    * runs as fast as it can.
    */
   readonly rate?: number;
-  /** This text names the parts of the open-loop workload that the tool does not support. */
-  readonly without?: string;
+  /** These texts name the parts of a workload that the tool does not support. */
+  readonly without?: Readonly<Partial<Record<Workload, string>>>;
   command(task: Task): readonly string[];
   env?(task: Task): Readonly<Record<string, string>>;
   readonly versionArgs?: readonly string[];
 }
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+export const LAUNCHER = fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url));
 const INSTALL = fileURLToPath(new URL("install.sh", import.meta.url));
 const PLACES = [join(process.env["LOADSWARM_BENCH"] ?? join(homedir(), ".cache/loadswarm-bench"), "bin")];
 const OPEN_RATE = 20_000;
@@ -39,46 +39,46 @@ function script(task: Task, name: string, text: string): string {
   return write(task.target.folder, name, text);
 }
 
+function k6Arguments(task: Task): string[] {
+  return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS))];
+}
+
 const OURS: Tool = {
   name: "loadswarm",
   binary: null,
-  columns: ["bare", "tls", "open", "h2"],
+  workloads: WORKLOADS,
   rate: OPEN_RATE,
   command: (task) => {
-    const plan = script(task, "plan.yaml", ourPlan(task, CONNECTIONS));
-    return [process.execPath, join(ROOT, "node/main.ts"), "run", plan, "--workers", "1"];
+    const isScript = task.workload.startsWith("script-");
+    const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
+    return [LAUNCHER, "run", "--workers", "1", ...source];
   },
-  // The launcher sets the same compile cache.
-  env: ({ target }) => ({
-    NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node"),
-    NODE_EXTRA_CA_CERTS: target.authority,
-  }),
 };
 
 const PEERS: readonly Tool[] = [
   {
     name: "wrk",
     binary: "wrk",
-    columns: ["bare", "tls", "open"],
+    workloads: ["bare", "tls", "flow", "open"],
     rate: 0,
-    without: "closed loop, no template, no check",
+    without: { flow: "a bare GET", open: "closed loop, no template, no check" },
     command: ({ url, seconds }) => ["-t1", `-c${C}`, `-d${seconds}s`, `${url}/`],
     versionArgs: ["-v"],
   },
   {
     name: "ab",
     binary: "ab",
-    columns: ["bare"],
+    workloads: ["bare"],
     command: ({ url, seconds }) => ["-q", "-k", "-r", "-c", C, "-t", String(seconds), "-n", "20000000", `${url}/`],
     versionArgs: ["-V"],
   },
   {
     name: "h2load",
     binary: "h2load",
-    columns: ["bare", "h2"],
+    workloads: ["bare", "h2"],
     // With HTTP/2 the same number of concurrent requests goes over fewer connections.
-    command: ({ column, url, seconds }) =>
-      column === "h2"
+    command: ({ workload, url, seconds }) =>
+      workload === "h2"
         ? ["-t1", `-c${H2_CONNECTIONS}`, `-m${CONNECTIONS / H2_CONNECTIONS}`, "-D", String(seconds), `${url}/`]
         : ["--h1", "-t1", `-c${C}`, "-D", String(seconds), `${url}/`],
     versionArgs: ["--version"],
@@ -86,11 +86,11 @@ const PEERS: readonly Tool[] = [
   {
     name: "oha",
     binary: "oha",
-    columns: ["bare", "open"],
+    workloads: ["bare", "open"],
     rate: OPEN_RATE,
-    without: "no template, no check",
-    command: ({ column, url, seconds, rate }) => {
-      const pace = column === "open" ? ["-q", String(rate), "--latency-correction"] : [];
+    without: { open: "no template, no check" },
+    command: ({ workload, url, seconds, rate }) => {
+      const pace = workload === "open" ? ["-q", String(rate), "--latency-correction"] : [];
       return ["-z", `${seconds}s`, "-c", C, "--no-tui", ...pace, `${url}/`];
     },
     versionArgs: ["--version"],
@@ -98,12 +98,12 @@ const PEERS: readonly Tool[] = [
   {
     name: "vegeta",
     binary: "vegeta",
-    columns: ["bare", "open"],
+    workloads: ["bare", "open"],
     rate: OPEN_RATE,
-    without: "no template, no check",
+    without: { open: "no template, no check" },
     command: (task) => {
       const targets = script(task, "vegeta.txt", `GET ${task.url}/\n`);
-      const pace = task.column === "open" ? ["-rate", `${task.rate}/1s`] : ["-rate", "0"];
+      const pace = task.workload === "open" ? ["-rate", `${task.rate}/1s`] : ["-rate", "0"];
       const max = ["-workers", C, "-max-workers", C, "-connections", C];
       return ["attack", "-duration", `${task.seconds}s`, ...pace, ...max, "-targets", targets, "-output", "/dev/null"];
     },
@@ -111,17 +111,17 @@ const PEERS: readonly Tool[] = [
   {
     name: "hey",
     binary: "hey",
-    columns: ["bare"],
+    workloads: ["bare"],
     command: ({ url, seconds }) => ["-z", `${seconds}s`, "-c", C, `${url}/`],
   },
   {
     name: "autocannon",
     binary: "autocannon",
-    columns: ["bare", "tls", "open"],
+    workloads: ["bare", "tls", "open"],
     rate: OPEN_RATE,
-    without: "no template, compares whole bodies",
-    command: ({ column, url, seconds, rate, target }) => {
-      const pace = column === "open" ? ["-R", String(rate), "-E", target.body] : [];
+    without: { open: "no template, no check" },
+    command: ({ workload, url, seconds, rate }) => {
+      const pace = workload === "open" ? ["-R", String(rate)] : [];
       return ["-c", C, "-d", String(seconds), "--no-progress", ...pace, `${url}/`];
     },
     versionArgs: ["--version"],
@@ -129,17 +129,17 @@ const PEERS: readonly Tool[] = [
   {
     name: "k6",
     binary: "k6",
-    columns: ["bare", "open"],
+    workloads: ["bare", "flow", "json", "open", "script-get", "script-flow", "script-long"],
     rate: 4000,
-    command: (task) => ["run", "--quiet", "--no-usage-report", script(task, "k6.js", k6Script(task, CONNECTIONS))],
+    command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
     versionArgs: ["version"],
   },
   {
     name: "locust",
     binary: "locust",
-    columns: ["bare", "open"],
+    workloads: ["bare", "open"],
     rate: 0,
-    without: "closed loop",
+    without: { open: "closed loop" },
     command: (task) => {
       const file = script(task, "locustfile.py", locustScript(task));
       const origin = new URL(task.url).origin;
@@ -150,7 +150,7 @@ const PEERS: readonly Tool[] = [
   {
     name: "artillery",
     binary: "artillery",
-    columns: ["bare", "open"],
+    workloads: ["bare", "open"],
     rate: 400,
     command: (task) => ["run", "--quiet", script(task, "artillery.yaml", artilleryScript(task, CONNECTIONS))],
     env: () => ({ ARTILLERY_DISABLE_TELEMETRY: "true" }),
@@ -161,10 +161,16 @@ const PEERS: readonly Tool[] = [
 export const TOOLS: readonly Tool[] = [OURS, ...PEERS];
 
 /** Returns the path of a tool's executable, or null if it is not installed. */
-export function findTool({ binary }: Tool): string | null {
+export function findTool({ binary }: Pick<Tool, "binary">): string | null {
   if (binary === null) return process.execPath;
   const places = [...PLACES, ...(process.env["PATH"] ?? "").split(delimiter)];
   return places.map((place) => join(place, binary)).find((path) => existsSync(path)) ?? null;
+}
+
+export function k6Path(): string {
+  const path = findTool({ binary: "k6" });
+  if (path === null) throw new Error("k6 is not installed: bench/peers/install.sh k6");
+  return path;
 }
 
 /** Returns the version that a tool prints, or the one that install.sh pins if the tool cannot print it. */

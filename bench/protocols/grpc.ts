@@ -4,9 +4,9 @@
 //   node bench/protocols/grpc.ts [--rounds 3] [--seconds 20]
 
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -18,17 +18,10 @@ import { positive } from "../peers/command.ts";
 import { measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
+import { k6Path } from "../peers/tools.ts";
 
 const LOADSWARM = [fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url)), "run", "--workers", "1"];
-const CACHED_K6 = join(homedir(), ".cache/loadswarm-k6/bin/k6");
-const K6 = [
-  existsSync(CACHED_K6) ? CACHED_K6 : "k6",
-  "run",
-  "--quiet",
-  "--no-usage-report",
-  "--address",
-  "127.0.0.1:0",
-];
+const K6 = [k6Path(), "run", "--quiet", "--no-usage-report", "--address", "127.0.0.1:0"];
 const TIMEOUT_MS = 180_000;
 const VUS = 50;
 const GOAL_TIMES_K6 = 4;

@@ -4,10 +4,10 @@
 //   node bench/protocols/ws.ts [--only echo,memory] [--rounds 3] [--seconds 15]
 
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -15,11 +15,11 @@ import { positive } from "../peers/command.ts";
 import { measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
+import { k6Path } from "../peers/tools.ts";
 
 const require = createRequire(import.meta.url);
 const LOADSWARM = [fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url)), "run", "--workers", "1"];
-const CACHED_K6 = join(homedir(), ".cache/loadswarm-k6/bin/k6");
-const K6 = [existsSync(CACHED_K6) ? CACHED_K6 : "k6", "run", "--quiet", "--no-usage-report"];
+const K6 = [k6Path(), "run", "--quiet", "--no-usage-report"];
 const TIMEOUT_MS = 180_000;
 const CONNECTIONS = 50;
 const MESSAGE = "m".repeat(100);

@@ -40,7 +40,7 @@ describe("the pacing of requests", () => {
 const sample = (round: number, tool: string, perCpu: number): Sample => ({
   round,
   tool,
-  column: "bare",
+  workload: "bare",
   requests: perCpu * 2,
   wallSeconds: 10,
   userSeconds: 0.5,
@@ -51,11 +51,11 @@ const sample = (round: number, tool: string, perCpu: number): Sample => ({
 });
 
 const comparison: Comparison = {
-  schema: "loadswarm.bench/1",
+  schema: "loadswarm.bench/2",
   startedAt: "2026-01-02T03:04:05.000Z",
   machine: { cpu: "cpu", cores: 2, kernel: "6", node: "v26.0.0", nginx: "nginx/1", pinned: true, loadBefore: 0 },
   settings: { rounds: 3, seconds: 10, connections: 64 },
-  tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: "closed loop" }],
+  tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: { bare: "closed loop" } }],
   missing: ["oha"],
   // The machine was half as fast in the second round, and loadswarm has no sample in the third.
   samples: [
@@ -81,7 +81,13 @@ describe("a comparison", () => {
 
   it("names the date, the results and the missing tools in its page, and has a bar for each tool in its chart", () => {
     const page = documentOf(comparison);
-    for (const output of ["2026-01-02", "| wrk | 50 | 0.90x | 0.90x–0.90x | 5000.0 | 15000.0 |", "oha", "wrk 4.1.0"])
+    for (const output of [
+      "2026-01-02",
+      "| wrk | 50 | 0.90x | 0.90x–0.90x | 5000.0 | 15000.0 |",
+      "oha",
+      "wrk 4.1.0",
+      "wrk: closed loop",
+    ])
       assert.ok(page.includes(output), output);
     assert.equal(chart(comparison).match(/class="(ours|peer)"/g)!.length, 2);
   });

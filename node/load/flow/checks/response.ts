@@ -8,9 +8,12 @@ import type { Source } from "../../../plan/types.ts";
 import type { Exchange } from "../../base/driver.ts";
 import { decompressed } from "../../protocols/http/content-coding.ts";
 import { decodedText } from "../../session/decoded-text.ts";
+import { followPath, MAX_SCANS, type PathStep, reachedString, reachedText } from "../../session/json-scanner.ts";
 import { parseJson } from "../values/values.ts";
 
 const require = createRequire(import.meta.url);
+
+type Path = readonly (string | number)[];
 
 /** A response whose body is decompressed, decoded and parsed lazily, and at most once. */
 export class ParsedResponse {
@@ -21,6 +24,7 @@ export class ParsedResponse {
   #text: string | null = null;
   #json: unknown;
   #isParsed = false;
+  #scans = 0;
 
   constructor(exchange: Exchange) {
     this.exchange = exchange;
@@ -40,6 +44,16 @@ export class ParsedResponse {
     this.#isParsed = true;
     return this.#json;
   }
+
+  /** Returns the value at a simple path, which is given both as its segments and as the steps of the scanner. */
+  valueAt(path: Path, steps: readonly PathStep[]): unknown {
+    const reached = this.#isParsed || this.#scans++ >= MAX_SCANS ? null : followPath(this.body, steps);
+    if (reached === null) return valueAt(this.json, path);
+    if (reached.steps === path.length) return reachedString() ?? parseJson(reachedText());
+    if (path[reached.steps] !== "length") return undefined;
+    const value = reached.elements < 0 ? parseJson(reachedText()) : { length: reached.elements };
+    return valueAt(value, path.slice(reached.steps));
+  }
 }
 
 export interface Finder {
@@ -58,7 +72,11 @@ export function compileSource(source: Source, wantsAll = false): Finder {
   switch (source.kind) {
     case "json": {
       const path = parseJsonPath(source.path);
-      return path === null ? compileQuery(source.path) : one((response) => valueAt(response.json, path));
+      if (path === null) return compileQuery(source.path);
+      const steps = path.map((key) =>
+        typeof key === "string" ? { name: key, index: null } : { name: null, index: key },
+      );
+      return one((response) => response.valueAt(path, steps));
     }
     case "header": {
       const name = source.header.toLowerCase();
@@ -81,14 +99,14 @@ export function compileSource(source: Source, wantsAll = false): Finder {
 }
 
 /** Arrays and strings have a `length`, as in JavaScript. */
-function valueAt(json: unknown, path: readonly (string | number)[]): unknown {
+function valueAt(json: unknown, path: Path): unknown {
   let value = json;
   for (const segment of path) {
     if (segment === "length" && (typeof value === "string" || Array.isArray(value))) {
       value = value.length;
       continue;
     }
-    if (typeof value !== "object" || value === null) return undefined;
+    if (typeof value !== "object" || value === null || JSON.isRawJSON(value)) return undefined;
     if (typeof segment === "number" ? !Array.isArray(value) : Array.isArray(value)) return undefined;
     if (!Object.hasOwn(value, segment)) return undefined;
     value = (value as Record<string | number, unknown>)[segment];

@@ -29,7 +29,9 @@ export function parseJson(text: string): unknown {
 
 /** This reviver keeps 64-bit ids as they are written, because converting them to doubles would change their values. */
 function withAllDigits(_: string, value: unknown, { source }: { source: string }): unknown {
-  return Number.isInteger(value) && !Number.isSafeInteger(value) ? JSON.rawJSON(source) : value;
+  return Number.isInteger(value) && !Number.isSafeInteger(value) && MANY_DIGITS.test(source)
+    ? JSON.rawJSON(source)
+    : value;
 }
 
 /** Returns the value as JSON, or null if that is too long for a variable or is nested too deeply for V8. */

@@ -1,5 +1,7 @@
 // Evaluates the selector of `response.json()`, which has the path syntax of GJSON, on parsed JSON.
 
+import type { PathStep } from "../../session/json-scanner.ts";
+
 type Json = unknown;
 
 interface Step {
@@ -8,6 +10,8 @@ interface Step {
   readonly isPiped: boolean;
   /** This is the member name without its escapes, or null if the step is anything other than a plain name. */
   readonly name: string | null;
+  /** A name of digits also selects an element of an array. */
+  readonly index: number | null;
 }
 
 const MAX_CACHED_PATHS = 1000;
@@ -15,12 +19,23 @@ const paths = new Map<string, readonly Step[]>();
 
 /** Returns undefined if the path selects nothing. */
 export function select(value: Json, path: string): Json {
+  const steps = cachedStepsOf(path);
+  return walk(value, steps, 0, steps.length);
+}
+
+/** Returns the steps of a path that has only plain names, and otherwise null. */
+export function plainStepsOf(path: string): readonly PathStep[] | null {
+  const steps = cachedStepsOf(path);
+  return steps.every(({ name }) => name !== null) ? steps : null;
+}
+
+function cachedStepsOf(path: string): readonly Step[] {
   let steps = paths.get(path);
   if (steps === undefined) {
     if (paths.size >= MAX_CACHED_PATHS) paths.clear();
     paths.set(path, (steps = stepsOf(path)));
   }
-  return walk(value, steps, 0, steps.length);
+  return steps;
 }
 
 function stepsOf(path: string): Step[] {
@@ -29,7 +44,8 @@ function stepsOf(path: string): Step[] {
     const isPiped = path[end] === "|";
     end += text.length + 1;
     const isPlain = !/^[#@[{!]/.test(text) && !/[*?]/.test(text.replace(/\\./gs, ""));
-    return { text, isPiped, name: isPlain ? unescaped(text) : null };
+    const name = isPlain ? unescaped(text) : null;
+    return { text, isPiped, name, index: /^\d+$/.test(name ?? "") ? Number(name) : null };
   });
 }
 

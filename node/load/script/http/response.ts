@@ -2,12 +2,13 @@
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../base/driver.ts";
+import { followPath, MAX_SCANS, reachedString, reachedText } from "../../session/json-scanner.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Selection } from "../html/selection.ts";
 import { pairsOf, responseCookiesOf } from "./cookies.ts";
 import { errorCodeOf, type Failure } from "./errors.ts";
 import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
-import { select } from "./gjson.ts";
+import { plainStepsOf, select } from "./gjson.ts";
 import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
 import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest, Sender } from "./request.ts";
@@ -86,6 +87,7 @@ export class Response {
   readonly #navigate: Navigate;
   #body: unknown = UNREAD;
   #json: unknown = UNREAD;
+  #scans = 0;
   #headers: unknown = UNREAD;
   #timings: unknown = UNREAD;
   #request: unknown = UNREAD;
@@ -130,6 +132,7 @@ export class Response {
   set body(value: unknown) {
     this.#body = value;
     this.#json = UNREAD;
+    this.#scans = MAX_SCANS;
   }
 
   get headers(): unknown {
@@ -162,6 +165,8 @@ export class Response {
   /** As in k6, a body that is not JSON throws without a selector, and gives undefined with one. */
   json(selector?: unknown): unknown {
     if (this.#json === UNREAD) {
+      const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
+      if (scanned !== UNREAD) return scanned;
       const text = this.#text("JSON");
       try {
         this.#json = JSON.parse(text);
@@ -195,6 +200,16 @@ export class Response {
 
   #answer(): Exchange | null {
     return this.#transfer?.failure === null ? this.#transfer.exchange : null;
+  }
+
+  /** Finds a value in the bytes of the body. Returns UNREAD if the body has to be parsed for that. */
+  #scan(selector: string): unknown {
+    const answer = this.#answer();
+    if (answer === null || this.#transfer!.request.responseType !== "text" || this.#scans++ >= MAX_SCANS) return UNREAD;
+    const steps = plainStepsOf(selector);
+    const reached = steps && followPath(this.#transfer!.decodedBody ?? answer.body, steps);
+    if (reached === null) return UNREAD;
+    return reached.steps < steps!.length ? undefined : (reachedString() ?? JSON.parse(reachedText()));
   }
 
   #url(): string {

@@ -1,8 +1,9 @@
-// Holds the k6 scripts that `npm run bench -- scripts` runs unchanged under both tools. They send to `__ENV.BASE`.
+// Holds the k6 scripts of the workloads. They send to `__ENV.BASE`.
 
-import { NEEDLE } from "../peers/target.ts";
+import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
+import type { Workload } from "./workloads.ts";
 
-const IMPORTS = 'import http from "k6/http";\nimport { check, sleep } from "k6";\n';
+export const IMPORTS = 'import http from "k6/http";\nimport { check, sleep } from "k6";\n';
 
 const REQUESTS = 550;
 const URLS = 469;
@@ -27,7 +28,7 @@ function recorded(): string {
   return `${IMPORTS}export default function () {\n  const base = __ENV.BASE;\n  const maxSleep = 0;\n  let res;\n${steps.join("")}}\n`;
 }
 
-const GET_AND_CHECK = `${IMPORTS}
+export const GET_AND_CHECK = `${IMPORTS}
 export default function () {
   const res = http.get(__ENV.BASE + "/");
   check(res, { "status is 200": (r) => r.status === 200 });
@@ -48,23 +49,34 @@ export default function () {
 }
 `;
 
-/** `goal` is the least multiple of k6's requests per CPU-second that loadswarm should reach. */
-export const SPEED_SCRIPTS = [
-  { key: "recorded", title: `${REQUESTS} requests`, source: recorded(), goal: 8 },
-  { key: "get", title: "get and check", source: GET_AND_CHECK, goal: 6 },
-  { key: "flow", title: "three steps", source: THREE_STEPS, goal: 6 },
-] as const;
-
-export const MANY_VUS = 10_000;
-
-/** The VUs are spread over two targets, because one has too few connections for all of them. */
-export const IDLE_VUS = `${IMPORTS}
-export const options = { scenarios: { load: { executor: "per-vu-iterations", vus: ${MANY_VUS}, iterations: 3 } } };
+const BARE = `${IMPORTS}
 export default function () {
-  const res = http.get(__VU % 2 === 0 ? __ENV.BASE : __ENV.OTHER);
-  check(res, { "status is 200": (r) => r.status === 200 });
-  sleep(2);
+  http.get(__ENV.BASE + "/");
 }
 `;
 
-export const ONE_REQUEST = GET_AND_CHECK;
+const CATALOG = `${IMPORTS}
+export default function () {
+  check(http.get(__ENV.BASE + "${CATALOG_PATH}"), {
+    "status is 200": (r) => r.status === 200,
+    "item has its title": (r) => r.json("items.${CHECKED_ITEM}.title") === "${titleOf(CHECKED_ITEM)}",
+  });
+}
+`;
+
+const TEMPLATED = `${IMPORTS}import exec from "k6/execution";
+export default function () {
+  const res = http.get(\`\${__ENV.BASE}/movies/\${exec.scenario.iterationInTest}\`, { tags: { name: "movie" } });
+  check(res, { "movie has its title": (r) => r.status === 200 && r.body.includes("${NEEDLE}") });
+}
+`;
+
+export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
+  bare: BARE,
+  flow: THREE_STEPS,
+  json: CATALOG,
+  open: TEMPLATED,
+  "script-get": GET_AND_CHECK,
+  "script-flow": THREE_STEPS,
+  "script-long": recorded(),
+};

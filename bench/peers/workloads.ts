@@ -1,0 +1,54 @@
+// Lists the workloads that the load generators are given, and our goals against them.
+
+import type { Target, Urls } from "./target.ts";
+
+export const WORKLOADS = [
+  "bare",
+  "tls",
+  "flow",
+  "json",
+  "open",
+  "h2",
+  "script-get",
+  "script-flow",
+  "script-long",
+] as const;
+export type Workload = (typeof WORKLOADS)[number];
+
+interface Description {
+  readonly title: string;
+  readonly port: keyof Urls;
+  /** A goal is a multiple of a tool's requests per CPU-second. The first tool is the one that `row` compares with. */
+  readonly goals: Readonly<Record<string, number>>;
+}
+
+export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
+  bare: {
+    title: "Bare GET",
+    port: "plain",
+    goals: { wrk: 0.95, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },
+  },
+  tls: { title: "Bare GET over TLS", port: "tls", goals: { wrk: 0.85 } },
+  flow: { title: "Three steps with a capture, a JSON body and checks", port: "plain", goals: { k6: 8, wrk: 0.6 } },
+  json: { title: "A JSON path check on a response of 17 kB", port: "plain", goals: { k6: 8 } },
+  open: {
+    title: "Open loop with a template and a check",
+    port: "logged",
+    goals: { oha: 1.2, wrk: 0.6, autocannon: 1.2, k6: 5, locust: 7, artillery: 30 },
+  },
+  h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
+  "script-get": { title: "A k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
+  "script-flow": { title: "A k6 script with three steps", port: "plain", goals: { k6: 8 } },
+  "script-long": { title: "A k6 script with 550 requests", port: "plain", goals: { k6: 10 } },
+};
+
+/** This is the work of one measurement. */
+export interface Task {
+  readonly workload: Workload;
+  /** This is the target's origin, without a path. */
+  readonly url: string;
+  readonly seconds: number;
+  /** The open-loop workload asks for this many requests per second. */
+  readonly rate: number;
+  readonly target: Target;
+}

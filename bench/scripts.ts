@@ -1,0 +1,118 @@
+// Implements `npm run bench -- scripts`, which compares a script's memory and start under loadswarm and under real k6.
+// The two take turns against one nginx, and each figure covers the whole command with its child processes.
+
+import { GET_AND_CHECK, IMPORTS } from "./peers/k6-sources.ts";
+import { measure } from "./peers/measure.ts";
+import { cores, type Pin, pinSelfToTargetCore } from "./peers/pin.ts";
+import { median } from "./peers/results.ts";
+import { write } from "./peers/scripts.ts";
+import { Target } from "./peers/target.ts";
+import { k6Path, LAUNCHER } from "./peers/tools.ts";
+
+const TIMEOUT_MS = 180_000;
+const MAX_MEMORY_SHARE = 0.25;
+const MAX_FIRST_REQUEST_MS = 1000;
+const STARTS = 5;
+const MANY_VUS = 10_000;
+
+const IDLE_VUS = `${IMPORTS}
+export const options = { scenarios: { load: { executor: "per-vu-iterations", vus: ${MANY_VUS}, iterations: 3 } } };
+export default function () {
+  check(http.get(__ENV.BASE), { "status is 200": (r) => r.status === 200 });
+  sleep(2);
+}
+`;
+
+type Tool = "loadswarm" | "k6";
+const TOOLS: readonly Tool[] = ["loadswarm", "k6"];
+
+interface Bench {
+  readonly k6: string;
+  readonly target: Target;
+  readonly targetPin: Pin;
+  /** The tools run on these cores, as `taskset` lists them. The list is empty if nothing can be pinned. */
+  readonly cores: string;
+}
+
+/** Returns true if every goal is met. */
+export async function runScripts(): Promise<boolean> {
+  const k6 = k6Path();
+  const pins = cores();
+  pinSelfToTargetCore(pins);
+  const bench = {
+    k6,
+    target: await Target.start(pins.target),
+    targetPin: pins.target,
+    cores: String(pins.generator ?? ""),
+  };
+  try {
+    // The first start fills loadswarm's compile cache and the page cache.
+    for (const tool of TOOLS) await run(bench, tool, GET_AND_CHECK, ["--iterations", "1"]);
+    return [await compareMemory(bench), await compareStart(bench)].every(Boolean);
+  } finally {
+    await bench.target.stop();
+  }
+}
+
+/** Returns the cost of a run, and the number of requests that the target counted. */
+async function run(bench: Bench, tool: Tool, source: string, flags: string[], base = bench.target.urls.plain) {
+  const { target } = bench;
+  const file = write(target.folder, "script.js", source);
+  const start = tool === "k6" ? [bench.k6, "run", "--quiet", "--no-usage-report"] : [LAUNCHER, "run", "--workers", "1"];
+  const argv = ["taskset", "-c", bench.cores, ...start, "-e", `BASE=${base}`, ...flags, file].slice(
+    bench.cores === "" ? 3 : 0,
+  );
+  const before = await target.counted();
+  const startedAtMs = Date.now();
+  // The processes are summed at each instant, because the one that compiles a script has exited before the load starts.
+  let residentMB = 0;
+  const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
+  const cost = await measure({ argv, cwd: target.folder }, TIMEOUT_MS, { onMemory });
+  const requests = (await target.counted()) - before - 1;
+  if (cost.exitCode !== 0 || requests === 0) throw new Error(`${tool} exited with ${cost.exitCode}: ${cost.output}`);
+  return { ...cost, residentMB, requests, startedAtMs };
+}
+
+/** Measures each tool in each round, and lets the tool that went second go first in the next one. */
+async function inTurns(rounds: number, figureOf: (tool: Tool) => Promise<number>): Promise<Record<Tool, number[]>> {
+  const figures: Record<Tool, number[]> = { loadswarm: [], k6: [] };
+  for (let round = 0; round < rounds; round++)
+    for (const tool of round % 2 === 0 ? TOOLS : TOOLS.toReversed()) figures[tool].push(await figureOf(tool));
+  return figures;
+}
+
+function report(
+  title: string,
+  unit: string,
+  figures: Record<Tool, number[]>,
+  verdict: string,
+  isMet: boolean,
+): boolean {
+  const each = TOOLS.map((tool) => `${tool} ${Math.round(median(figures[tool])).toLocaleString("en-US")}`);
+  console.log(`${title.padEnd(14)} ${each.join(", ")} ${unit}: ${verdict}${isMet ? "" : " MISSED"}`);
+  return isMet;
+}
+
+async function compareMemory(bench: Bench): Promise<boolean> {
+  const figures = await inTurns(1, async (tool) => {
+    const { residentMB, requests } = await run(bench, tool, IDLE_VUS, []);
+    if (requests < MANY_VUS) throw new Error(`${tool} sent only ${requests} requests.`);
+    return residentMB;
+  });
+  const share = figures.loadswarm[0]! / figures.k6[0]!;
+  const verdict = `${share.toFixed(2)} x, goal at most ${MAX_MEMORY_SHARE} x`;
+  const title = `${MANY_VUS.toLocaleString("en-US")} VUs`;
+  return report(title, "MB at the peak", figures, verdict, share <= MAX_MEMORY_SHARE);
+}
+
+/** The command may use both cores here, as it would on a user's machine. */
+async function compareStart(bench: Bench): Promise<boolean> {
+  const { target, targetPin } = bench;
+  const wide = targetPin === null ? bench : { ...bench, cores: `${targetPin},${bench.cores}` };
+  const figures = await inTurns(STARTS, async (tool) => {
+    const { startedAtMs } = await run(wide, tool, GET_AND_CHECK, ["--iterations", "1"], target.urls.logged);
+    return target.takeLog()[0]! * 1000 - startedAtMs;
+  });
+  const isMet = median(figures.loadswarm) < MAX_FIRST_REQUEST_MS;
+  return report("first request", "ms after the command", figures, `goal under ${MAX_FIRST_REQUEST_MS} ms`, isMet);
+}
