@@ -2,18 +2,40 @@
 // 10,000 VUs on one load thread is loadswarm's own.
 
 import type { Trend } from "../node/core/summary-type.ts";
-import { runScenario, withTarget } from "./ours.ts";
+import { type Result, runFile, runScenario, withTarget } from "./ours.ts";
+import { IMPORTS } from "./peers/k6-sources.ts";
+import { write } from "./peers/scripts.ts";
 
 const VUS = 10_000;
 const SECONDS = 8;
 const TRENDS = ["duration", "blocked", "connecting", "sending", "waiting", "receiving"];
 const STATISTICS = ["med", "p(90)", "p(99)", "max"] as const;
 
-export async function runThink(): Promise<void> {
-  const scenario = { executor: "constant-vus", vus: VUS, flow: [{ get: "/" }, { think: "1s" }] };
-  const { summary, cost } = await withTarget((options) => runScenario(scenario, SECONDS, options));
+const THINK = { think: "1s" };
+const SCRIPT = `${IMPORTS}
+export const options = { vus: ${VUS}, duration: "${SECONDS}s" };
+export default function () {
+  sleep(1);
+  http.get(__ENV.BASE);
+}
+`;
+
+export function runThink(): Promise<void> {
+  return withTarget(async (options) => {
+    const { folder, urls } = options.target;
+    const run = (flow: object[]) => runScenario({ executor: "constant-vus", vus: VUS, flow }, SECONDS, options);
+    print("A request and then a pause", await run([{ get: "/" }, THINK]));
+    print("A pause and then a request", await run([THINK, { get: "/" }]));
+    print(
+      "A script",
+      await runFile([write(folder, "script.js", SCRIPT), "-e", `BASE=${urls.plain}`], SECONDS, options),
+    );
+  });
+}
+
+function print(title: string, { summary, cost }: Result): void {
   const { total, failed } = summary.requests;
-  console.log(`${VUS} VUs for ${SECONDS} s: ${total} requests, ${failed} failed, ${cost.peakMB.toFixed(0)} MB`);
+  console.log(`\n${title}: ${total} requests, ${failed} failed, ${cost.peakMB.toFixed(0)} MB`);
   console.log("ms".padEnd(20) + STATISTICS.map((name) => name.padStart(9)).join(""));
   for (const name of TRENDS.map((phase) => `http_req_${phase}`)) {
     const trend = summary.metrics[name] as Trend;

@@ -3,6 +3,7 @@
 import { monotonicMs } from "../base/clock.ts";
 import type { Cookies } from "../base/driver.ts";
 import type { Waiter } from "../base/gate.ts";
+import { type Sleeper, wakeInTurn } from "../base/wake-ups.ts";
 import type { Caller } from "../session/call.ts";
 import type { Session } from "../session/session.ts";
 import type { BoundRequest } from "./bound-request.ts";
@@ -31,7 +32,7 @@ export interface Shared extends Controlled, Parent {
   onCutShort(endMs: number, isRefused: boolean): void;
 }
 
-export class Strand implements Caller, Receiver, Waiter, Parent {
+export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   readonly variables: Shared;
   readonly #parent: Parent;
   readonly #end: number;
@@ -93,7 +94,7 @@ export class Strand implements Caller, Receiver, Waiter, Parent {
   /** Continues after a pause. */
   wake(): void {
     this.#timer = null;
-    this.proceed(monotonicMs());
+    if (!this.#isCancelled) this.proceed(monotonicMs());
   }
 
   /** Stops the strand and its children for good. The session aborts their requests. */
@@ -170,10 +171,6 @@ export class Strand implements Caller, Receiver, Waiter, Parent {
     const { session, skipsThinking, slots } = this.variables;
     const durationMs = slot !== undefined ? (slots[slot] as number) : minMs + Math.random() * (maxMs - minMs);
     session.think(durationMs);
-    this.#timer = setTimeout(wake, skipsThinking ? 0 : durationMs, this);
+    this.#timer = setTimeout(wakeInTurn, skipsThinking ? 0 : durationMs, this);
   }
-}
-
-function wake(strand: Strand): void {
-  strand.wake();
 }

@@ -12,8 +12,25 @@ import { forSeeds, type Random } from "../../support/random.ts";
 const NAMES = ["a", "ab", "length", "0", "é", "", "__proto__", "rawJSON", "\ufffd"];
 const WRITTEN_NAMES = [...NAMES.map((name) => JSON.stringify(name)), '"\\u0061"', '"a\\u0062"', '"\\u00e9"'];
 const SCALARS = [
-  ...["0", "-0", "12", "-1.5", "1e30", "2E-3", "0.1e+2", "12345678901234567890", "true", "false", "null"],
-  ...['""', '"x"', '"Zoë 😀"', '"a \\" b"', '"\\\\"', '"\\/\\b\\f\\n\\r\\t"', '"\\ud83d"', '"!#[]{}:,\u007f and more"'],
+  "0",
+  "-0",
+  "12",
+  "-1.5",
+  "1e30",
+  "2E-3",
+  "0.1e+2",
+  "12345678901234567890",
+  "true",
+  "false",
+  "null",
+  '""',
+  '"x"',
+  '"Zoë 😀"',
+  '"a \\" b"',
+  '"\\\\"',
+  '"\\/\\b\\f\\n\\r\\t"',
+  '"\\ud83d"',
+  '"!#[]{}:,\u007f and more"',
 ];
 const DAMAGE = [...Buffer.from('{}[]",:\\ \n\t\f-+.eE019utfn/!#'), 0, 1, 0x1f, 0x7f, 0x80, 0xa2, 0xc3, 0xdc, 0xff];
 

@@ -2,6 +2,7 @@
 // does. The compiled code keeps their order. This file knows when all of them have ended, and can cancel them.
 
 import { monotonicMs } from "../../base/clock.ts";
+import { type Sleeper, wakeInTurn } from "../../base/wake-ups.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { MAX_DELAY_MS } from "./limits.ts";
@@ -16,10 +17,11 @@ export interface LoopOwner {
 }
 
 /** A delay that never ends early. Node's timers can, because they start from a time that is rounded down. */
-export class Delay {
+export class Delay implements Sleeper {
   readonly #dueMs: number;
   readonly #callback: () => void;
   #timer: NodeJS.Timeout;
+  #isCancelled = false;
 
   constructor(delayMs: number, callback: () => void) {
     this.#dueMs = monotonicMs() + delayMs;
@@ -28,12 +30,17 @@ export class Delay {
   }
 
   cancel(): void {
+    this.#isCancelled = true;
     clearTimeout(this.#timer);
+  }
+
+  wake(): void {
+    if (!this.#isCancelled) this.#callback();
   }
 
   static #fire(delay: Delay): void {
     const leftMs = delay.#dueMs - monotonicMs();
-    if (leftMs <= 0) delay.#callback();
+    if (leftMs <= 0) wakeInTurn(delay);
     else delay.#timer = setTimeout(Delay.#fire, Math.min(MAX_DELAY_MS, Math.ceil(leftMs)), delay);
   }
 }
