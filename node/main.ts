@@ -11,6 +11,7 @@ const INTERNAL = 1;
 const INTERRUPTED = 130;
 
 enableCompileCache();
+(await import("./common/own-modules.ts")).resolveOwnModulesDirectly();
 // A command outlives its stdout, because it may still have results to write to files. A closed pipe
 // (`loadswarm run … | head -1`) or a closed terminal is not even an error.
 let hasStdoutFailed = false;

@@ -1,6 +1,7 @@
 // Runs every load generator once per round, in a different order each round, and records what each one cost.
 
 import { cpus, loadavg, release } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT } from "../../node/common/errors.ts";
 import { measure } from "./measure.ts";
 import { pacingOf } from "./pacing.ts";
@@ -22,6 +23,9 @@ export interface Choice {
 const GRACE_MS = 30_000;
 /** Starting and exiting take about this long per run, which goes into the estimate of the total time. */
 const AROUND_SECONDS = 1.7;
+
+/** Every tool has started and compiled its code this long after its command. */
+const START_UP_SECONDS = 4;
 
 interface Candidate {
   readonly tool: Tool;
@@ -116,8 +120,11 @@ async function once(
   target.takeLog();
   const before = await target.counted();
   const from = performance.now();
-  const cost = await measure({ ...command, argv: pinned(pin, command.argv) }, seconds * 1000 + GRACE_MS);
+  let steady = Promise.resolve<number | null>(null);
+  const onStart = (cpuSeconds: () => number): void => void (steady = afterStartUp(cpuSeconds, target, seconds));
+  const cost = await measure({ ...command, argv: pinned(pin, command.argv) }, seconds * 1000 + GRACE_MS, { onStart });
   const wallSeconds = (performance.now() - from) / 1000;
+  const steadyPerCpuSecond = await steady;
   const requests = (await target.counted()) - before - 1;
   const times = target.takeLog();
   if (!isDone(cost.exitCode) || requests < seconds || Number.isNaN(cost.userSeconds)) {
@@ -138,8 +145,21 @@ async function once(
     systemSeconds,
     peakMB,
     exitCode,
+    steadyPerCpuSecond,
     pacing,
   };
+}
+
+/** Returns the requests per CPU-second from the end of start-up until just before the fastest tool ends. */
+async function afterStartUp(cpuSeconds: () => number, target: Target, seconds: number): Promise<number | null> {
+  if (seconds < START_UP_SECONDS + 2) return null;
+  const readAfter = async (waitSeconds: number) => {
+    await sleep(waitSeconds * 1000);
+    return { requests: await target.counted(), cpuSeconds: cpuSeconds() };
+  };
+  const first = await readAfter(START_UP_SECONDS);
+  const last = await readAfter(seconds - START_UP_SECONDS - 0.25);
+  return (last.requests - first.requests) / (last.cpuSeconds - first.cpuSeconds);
 }
 
 /** A failed check fails a threshold. A run that only dropped some arrivals still has a true cost per request. */

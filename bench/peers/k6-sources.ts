@@ -40,7 +40,7 @@ export default function () {
   const found = http.get(__ENV.BASE + "/search");
   check(found, { "search is 200": (r) => r.status === 200 });
   const id = found.json("id");
-  const movie = http.get(\`\${__ENV.BASE}/movies/\${id}\`);
+  const movie = http.get(\`\${__ENV.BASE}/movies/\${id}\`, { tags: { name: "movie" } });
   check(movie, { "movie has its title": (r) => r.json().title === "${NEEDLE}" });
   const rated = http.post(__ENV.BASE + "/ratings", JSON.stringify({ id, stars: 1 + (__ITER % 5) }), {
     headers: { "Content-Type": "application/json", Authorization: "Bearer user-" + __VU },
@@ -55,14 +55,19 @@ export default function () {
 }
 `;
 
-const CATALOG = `${IMPORTS}
+function catalogCheck(title: string): string {
+  return `${IMPORTS}
 export default function () {
   check(http.get(__ENV.BASE + "${CATALOG_PATH}"), {
     "status is 200": (r) => r.status === 200,
-    "item has its title": (r) => r.json("items.${CHECKED_ITEM}.title") === "${titleOf(CHECKED_ITEM)}",
+    "item has its title": (r) => ${title} === "${titleOf(CHECKED_ITEM)}",
   });
 }
 `;
+}
+
+/** With a selector, k6 searches the bytes too and does not build the document. */
+export const CATALOG_BY_SELECTOR = catalogCheck(`r.json("items.${CHECKED_ITEM}.title")`);
 
 const TEMPLATED = `${IMPORTS}import exec from "k6/execution";
 export default function () {
@@ -74,7 +79,7 @@ export default function () {
 export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   bare: BARE,
   flow: THREE_STEPS,
-  json: CATALOG,
+  json: catalogCheck(`r.json().items[${CHECKED_ITEM}].title`),
   open: TEMPLATED,
   "script-get": GET_AND_CHECK,
   "script-flow": THREE_STEPS,

@@ -21,17 +21,25 @@ export interface Command {
 }
 
 const SAMPLES_PER_SECOND = 4;
+/** This is the unit of the times in /proc on every Linux. */
+const TICKS_PER_SECOND = 100;
 const MAX_OUTPUT_CHARACTERS = 2000;
 
 export interface Listener {
   /** This callback gets the resident memory of all the command's processes once a second. */
   readonly onMemory?: (residentMB: number) => void;
+  /** This callback gets a function that returns the CPU seconds that the command's living processes have used. */
+  readonly onStart?: (cpuSeconds: () => number) => void;
   /** This callback gets everything that the command prints. */
   readonly onText?: (text: string) => void;
 }
 
 /** Runs a command and returns its cost. The command is killed if it exceeds the timeout. */
-export async function measure(command: Command, timeoutMs: number, { onMemory, onText }: Listener = {}): Promise<Cost> {
+export async function measure(
+  command: Command,
+  timeoutMs: number,
+  { onMemory, onStart, onText }: Listener = {},
+): Promise<Cost> {
   // The shell's `time` gets the children's CPU time from the kernel, to the millisecond.
   const script = `exec 3>&2; TIMEFORMAT='cpu %3U %3S'; { time "$@" 2>&3; } 2>&1 >&3`;
   const child = spawn("bash", ["-c", script, "bash", ...command.argv], {
@@ -40,6 +48,7 @@ export async function measure(command: Command, timeoutMs: number, { onMemory, o
     stdio: ["ignore", "pipe", "pipe"],
     detached: true,
   });
+  onStart?.(() => cpuSecondsBelow(child.pid!));
   let times = "";
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => (times += text));
@@ -84,6 +93,17 @@ function sampleMemory(parent: number, peaks: Map<number, number>): number {
     residentKB += Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) + sampleMemory(pid, peaks);
   }
   return residentKB;
+}
+
+function cpuSecondsBelow(parent: number): number {
+  return childrenOf(parent).reduce((sum, pid) => {
+    // The user and system times are the 12th and 13th fields after the name, which may contain spaces.
+    const [user = "0", system = "0"] = readIf(`/proc/${pid}/stat`)
+      .replace(/^.*\) /s, "")
+      .split(" ")
+      .slice(11);
+    return sum + (Number(user) + Number(system)) / TICKS_PER_SECOND + cpuSecondsBelow(pid);
+  }, 0);
 }
 
 function childrenOf(pid: number): number[] {

@@ -14,6 +14,8 @@ export interface Sample {
   readonly systemSeconds: number;
   readonly peakMB: number;
   readonly exitCode: number | null;
+  /** This figure leaves start-up and exit out. It is null if the run was too short for that. */
+  readonly steadyPerCpuSecond: number | null;
   /** Pacing is measured only in the open-loop workload, and only for tools that hold a rate. */
   readonly pacing: Pacing | null;
 }
@@ -52,6 +54,9 @@ export interface Figure {
    * round has both.
    */
   readonly ratio: { readonly median: number; readonly min: number; readonly max: number } | null;
+  /** These two are the figure and the ratio after start-up. They are NaN where there is none. */
+  readonly steadyPerCpuSecond: number;
+  readonly steadyRatio: number;
   readonly userMicros: number;
   readonly systemMicros: number;
   readonly perSecond: number;
@@ -66,17 +71,21 @@ export function perCpuSecond({ requests, userSeconds, systemSeconds }: Sample): 
   return requests / (userSeconds + systemSeconds);
 }
 
+function steadyOf({ steadyPerCpuSecond }: Sample): number {
+  return steadyPerCpuSecond ?? Number.NaN;
+}
+
 /** Returns the figures of one workload, with loadswarm first and the other tools from cheapest to most expensive. */
 export function figuresOf({ samples, settings }: Comparison, workload: Workload): Figure[] {
   const own = new Map(
-    samples
-      .filter((one) => one.workload === workload && one.tool === OURS)
-      .map((one) => [one.round, perCpuSecond(one)]),
+    samples.filter((one) => one.workload === workload && one.tool === OURS).map((one) => [one.round, one]),
   );
   const tools = new Set(samples.filter((one) => one.workload === workload).map((one) => one.tool));
   const figures = [...tools].map((tool) => {
     const all = samples.filter((one) => one.workload === workload && one.tool === tool);
-    const ratios = all.flatMap((one) => (own.has(one.round) ? [own.get(one.round)! / perCpuSecond(one)] : []));
+    const ratiosOf = (figure: (one: Sample) => number) =>
+      all.flatMap((one) => (own.has(one.round) ? [figure(own.get(one.round)!) / figure(one)] : []));
+    const ratios = ratiosOf(perCpuSecond);
     const of = (value: (one: Sample) => number) => median(all.map(value));
     const paced = all.flatMap((one) => (one.pacing === null ? [] : [one.pacing]));
     const ratio = { median: median(ratios), min: Math.min(...ratios), max: Math.max(...ratios) };
@@ -84,6 +93,8 @@ export function figuresOf({ samples, settings }: Comparison, workload: Workload)
       tool,
       perCpuSecond: of(perCpuSecond),
       ratio: tool === OURS || ratios.length === 0 ? null : ratio,
+      steadyPerCpuSecond: of(steadyOf),
+      steadyRatio: tool === OURS ? Number.NaN : median(ratiosOf(steadyOf)),
       userMicros: of((one) => (one.userSeconds * 1e6) / one.requests),
       systemMicros: of((one) => (one.systemSeconds * 1e6) / one.requests),
       perSecond: of((one) => one.requests / settings.seconds),

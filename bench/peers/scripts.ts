@@ -3,7 +3,6 @@
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
-import { K6_SOURCES } from "./k6-sources.ts";
 import type { Task, Workload } from "./workloads.ts";
 
 /** With HTTP/2, all concurrent requests are multiplexed over this many connections. */
@@ -63,13 +62,13 @@ export function ourPlan(task: Task, connections: number): string {
   });
 }
 
-export function k6Script(task: Task, connections: number): string {
+export function k6Script(task: Task, connections: number, source: string): string {
   const { workload } = task;
   const vus = workload === "open" ? { preAllocatedVUs: connections, maxVUs: connections } : {};
   // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.
   const scenarios = { one: { ...executorOf(task, connections), ...vus, gracefulStop: "0s" } };
   const rest = workload === "bare" ? { discardResponseBodies: true } : { thresholds: { checks: ["rate==1"] } };
-  return `${K6_SOURCES[workload]!}export const options = ${JSON.stringify({ scenarios, ...rest })};\n`;
+  return `${source}export const options = ${JSON.stringify({ scenarios, ...rest })};\n`;
 }
 
 export function locustScript(task: Task): string {

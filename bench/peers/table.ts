@@ -10,6 +10,8 @@ export function textTable(workload: Workload, figures: readonly Figure[]): strin
     "ours is",
     "(range)",
     "goal",
+    "after start-up",
+    "ours is",
     "user us",
     "sys us",
     "requests/s",
@@ -33,6 +35,8 @@ function cells(workload: Workload, figure: Figure): string[] {
     ratio === null ? "" : times(ratio.median),
     ratio === null ? "" : `(${times(ratio.min)}–${times(ratio.max)})`,
     goal(workload, figure),
+    Number.isNaN(figure.steadyPerCpuSecond) ? "" : whole(figure.steadyPerCpuSecond),
+    Number.isNaN(figure.steadyRatio) ? "" : times(figure.steadyRatio),
     userMicros.toFixed(1),
     systemMicros.toFixed(1),
     whole(perSecond),
@@ -63,14 +67,30 @@ export function documentOf(comparison: Comparison): string {
 function section(comparison: Comparison, workload: Workload): string {
   const figures = figuresOf(comparison, workload);
   const paced = workload === "open";
-  const head = ["", "requests/CPU-s", "ours is", "range", "user µs", "system µs", "requests/s", "memory"];
+  const head = [
+    "",
+    "requests/CPU-s",
+    "ours is",
+    "range",
+    "after start-up",
+    "ours is",
+    "user µs",
+    "system µs",
+    "requests/s",
+    "memory",
+  ];
   const rows = figures.map((figure) => {
-    const [tool, perCpu, ours, range, , user, system, perSecond, memory, late, variation] = cells(workload, figure);
+    const [tool, perCpu, ours, range, , steady, steadyOurs, user, system, perSecond, memory, late, variation] = cells(
+      workload,
+      figure,
+    );
     return [
       tool,
       perCpu,
       ours,
       range!.replace(/[()]/g, ""),
+      steady,
+      steadyOurs,
       user,
       system,
       perSecond,

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
 import { type Task, type Workload, WORKLOADS } from "./workloads.ts";
@@ -39,8 +40,8 @@ function script(task: Task, name: string, text: string): string {
   return write(task.target.folder, name, text);
 }
 
-function k6Arguments(task: Task): string[] {
-  return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS))];
+function k6Arguments(task: Task, source = K6_SOURCES[task.workload]!): string[] {
+  return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS, source))];
 }
 
 const OURS: Tool = {
@@ -132,6 +133,13 @@ const PEERS: readonly Tool[] = [
     workloads: ["bare", "flow", "json", "open", "script-get", "script-flow", "script-long"],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
+    versionArgs: ["version"],
+  },
+  {
+    name: "k6-selector",
+    binary: "k6",
+    workloads: ["json"],
+    command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task, CATALOG_BY_SELECTOR)],
     versionArgs: ["version"],
   },
   {

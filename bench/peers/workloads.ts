@@ -30,7 +30,7 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   },
   tls: { title: "Bare GET over TLS", port: "tls", goals: { wrk: 0.85 } },
   flow: { title: "Three steps with a capture, a JSON body and checks", port: "plain", goals: { k6: 8, wrk: 0.6 } },
-  json: { title: "A JSON path check on a response of 17 kB", port: "plain", goals: { k6: 8 } },
+  json: { title: "A JSON path check on a response of 17 kB", port: "plain", goals: { k6: 8, "k6-selector": 8 } },
   open: {
     title: "Open loop with a template and a check",
     port: "logged",

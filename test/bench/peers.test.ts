@@ -47,6 +47,7 @@ const sample = (round: number, tool: string, perCpu: number): Sample => ({
   systemSeconds: 1.5,
   peakMB: 100,
   exitCode: 0,
+  steadyPerCpuSecond: tool === "wrk" ? perCpu : 2 * perCpu,
   pacing: null,
 });
 
@@ -83,7 +84,7 @@ describe("a comparison", () => {
     const page = documentOf(comparison);
     for (const output of [
       "2026-01-02",
-      "| wrk | 50 | 0.90x | 0.90x–0.90x | 5000.0 | 15000.0 |",
+      "| wrk | 50 | 0.90x | 0.90x–0.90x | 50 | 1.80x | 5000.0 | 15000.0 |",
       "oha",
       "wrk 4.1.0",
       "wrk: closed loop",

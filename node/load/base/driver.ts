@@ -56,6 +56,8 @@ export interface PreparedRequest {
   readonly timeoutMs: number;
   /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
   readonly keepBody: boolean;
+  /** If true, nothing reads the body after `onSettled` has returned, so the driver may use its memory again. */
+  readonly borrowsBody?: boolean;
   /** If false, the response headers will not be read, so the driver need not keep them. */
   readonly keepHeaders?: boolean;
   /** All requests of one step pass the same object, which drivers use as a cache key for what the requests share. */

@@ -1,10 +1,10 @@
-// Wakes paused VUs a few at a time. Node runs all timers that are due before it reads any socket, so thousands of VUs
-// that pause in step would all send before the first response is read, and that wait would count as the target's.
+// Decides when a waiting VU goes on. A response is timed when the thread reads it, so any work that the thread does
+// before reading would count as the target's time.
 
 import { MAX_STARTS_PER_TURN } from "../limits.ts";
 
 export interface Sleeper {
-  /** The pause may have been cancelled while it waited for its turn, which this method has to check. */
+  /** The VU may have been interrupted while it waited for its turn, which this method has to check. */
   wake(): void;
 }
 
@@ -12,7 +12,11 @@ const waiting: Sleeper[] = [];
 /** This many more sleepers may wake before the thread has looked at its sockets again. */
 let left = MAX_STARTS_PER_TURN;
 
-/** Wakes the sleeper at once, or in a later turn of the event loop if many have just woken. The order is kept. */
+/**
+ * Wakes the sleeper at once, or in a later turn of the event loop if many have just woken. The order is kept. Node runs
+ * all timers that are due before it reads any socket, so thousands of VUs that pause in step would otherwise all send
+ * before the first response is read.
+ */
 export function wakeInTurn(sleeper: Sleeper): void {
   if (left === 0) return void waiting.push(sleeper);
   if (left-- === MAX_STARTS_PER_TURN) setImmediate(nextTurn);
@@ -29,4 +33,20 @@ function nextTurn(): void {
 
 function wake(sleeper: Sleeper): void {
   sleeper.wake();
+}
+
+let afterReads: Sleeper[] = [];
+
+/**
+ * Wakes the sleeper once the thread has read all responses that have arrived. Writing a request after each response
+ * would delay the reading of the others, and would keep none of the code in the processor's caches.
+ */
+export function wakeAfterReads(sleeper: Sleeper): void {
+  if (afterReads.push(sleeper) === 1) setImmediate(wakeAll);
+}
+
+function wakeAll(): void {
+  const all = afterReads;
+  afterReads = [];
+  for (const sleeper of all) sleeper.wake();
 }

@@ -72,6 +72,7 @@ export class CompiledRequest {
   readonly #cookies: Rendering<readonly string[]> | null;
   readonly #settings: Rendering<ProtocolSettings>;
   readonly #network: Network | undefined;
+  readonly #isHttp: boolean;
   /** These are the templates of the request that are not constant. */
   readonly #needs: Template[] = [];
 
@@ -89,6 +90,7 @@ export class CompiledRequest {
     this.usesCookies = row.usesCookies && scenario.http?.cookies === true;
     this.failsIfUnsent = step.failOn !== undefined;
     this.#network = context.network;
+    this.#isHttp = step.protocol === "http";
     const settings = row.compile(step, withOwnRedirects(step, context));
     this.preload = settings.preload;
     this.#settings = compileSettings(settings, compile);
@@ -130,6 +132,7 @@ export class CompiledRequest {
       body,
       timeoutMs: this.step.timeoutMs,
       keepBody: this.evaluation.needsBody,
+      borrowsBody: this.#isHttp,
       keepHeaders: this.evaluation.needsHeaders,
       step: this,
       http: settings.http,

@@ -3,7 +3,7 @@
 import { monotonicMs } from "../base/clock.ts";
 import type { Cookies } from "../base/driver.ts";
 import type { Waiter } from "../base/gate.ts";
-import { type Sleeper, wakeInTurn } from "../base/wake-ups.ts";
+import { type Sleeper, wakeAfterReads, wakeInTurn } from "../base/wake-ups.ts";
 import type { Caller } from "../session/call.ts";
 import type { Session } from "../session/session.ts";
 import type { BoundRequest } from "./bound-request.ts";
@@ -91,7 +91,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     else gate.wait(this);
   }
 
-  /** Continues after a pause. */
+  /** Continues after a pause or a response. */
   wake(): void {
     this.#timer = null;
     if (!this.#isCancelled) this.proceed(monotonicMs());
@@ -138,7 +138,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   #continue(endMs: number): void {
     if (this.#isStarting) return;
     if (this.#next === this.#end) this.#parent.onJoined(endMs);
-    else this.proceed(monotonicMs());
+    else wakeAfterReads(this);
   }
 
   #send(step: BoundRequest, nowMs: number): void {

@@ -122,7 +122,9 @@ function readRequests(sources: readonly Source[]): Requests {
 
 /** The threads' buckets are added up here, which is much cheaper than building a sketch for each and merging those. */
 const sums = new Float64Array(PAGES_PER_SKETCH * PAGE_BUCKETS);
-const filled = new Uint16Array(sums.length);
+/** Slices of these arrays have no holes, unlike `new Array(n)`, so V8 sends them to another process much faster. */
+const indices = Array.from(sums, () => 0);
+const counts = indices.slice();
 const isPageUsed = new Uint8Array(PAGES_PER_SKETCH);
 
 /** Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. */
@@ -156,15 +158,12 @@ function takeSums(): Pick<SketchData, "index" | "count"> {
   for (let page = 0; page < PAGES_PER_SKETCH; page++) {
     if (isPageUsed[page] === 0) continue;
     isPageUsed[page] = 0;
-    for (let bucket = page * PAGE_BUCKETS; bucket < (page + 1) * PAGE_BUCKETS; bucket++)
-      if (sums[bucket] !== 0) filled[length++] = bucket;
+    for (let bucket = page * PAGE_BUCKETS; bucket < (page + 1) * PAGE_BUCKETS; bucket++) {
+      if (sums[bucket] === 0) continue;
+      indices[length] = bucket;
+      counts[length++] = sums[bucket]!;
+      sums[bucket] = 0;
+    }
   }
-  const index = new Array<number>(length);
-  const count = new Array<number>(length);
-  for (let i = 0; i < length; i++) {
-    const bucket = (index[i] = filled[i]!);
-    count[i] = sums[bucket]!;
-    sums[bucket] = 0;
-  }
-  return { index, count };
+  return { index: indices.slice(0, length), count: counts.slice(0, length) };
 }

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
 import { parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
 import { dropRights } from "../threads/rights.ts";
 import type { JobHost } from "./job.ts";
 import type { FromJob } from "./messages.ts";
@@ -23,6 +24,7 @@ function open(path: string): Uint8Array {
 }
 
 dropRights();
+resolveOwnModulesDirectly();
 const { job } = (await import(moduleUrl)) as { readonly job: JobFunction };
 flushCompileCache();
 const [{ input, files }] = await once(port, "message");

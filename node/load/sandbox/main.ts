@@ -2,6 +2,7 @@
 // ends the process when the parent has gone.
 
 import { flushCompileCache } from "node:module";
+import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
 import type { Chunk, FromSandbox, Purpose, Tenant, TenantHost, ToEngine, ToJob, ToSandbox } from "./messages.ts";
 
 const USAGE_INTERVAL_MS = 1000;
@@ -16,6 +17,7 @@ let tenant: Tenant | null = null;
 /** These messages arrived while the tenant's code was loading. */
 const waiting: (ToEngine | ToJob)[] = [];
 
+resolveOwnModulesDirectly();
 // A terminal and systemd signal all processes of a group, but it is the agent that decides how a run ends.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
 process.on("disconnect", die);

@@ -71,7 +71,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
-    this.#request = this.#context.observer === null ? request : { ...request, keepBody: true, keepHeaders: true };
+    this.#request =
+      this.#context.observer === null ? request : { ...request, keepBody: true, borrowsBody: false, keepHeaders: true };
     this.#caller = caller;
     this.#intendedMs = intendedMs;
     this.#isResent = false;

@@ -5,6 +5,7 @@ import { enableCompileCache, flushCompileCache } from "node:module";
 import { workerData } from "node:worker_threads";
 
 enableCompileCache();
+(await import("../../common/own-modules.ts")).resolveOwnModulesDirectly();
 if (process.permission !== undefined) (await import("./rights.ts")).dropRights();
 if (workerData.isPacer) await import("./pacer-thread.ts");
 else if (workerData.isPhase) await import("./phase-thread.ts");

@@ -28,10 +28,12 @@ describe("VUs whose pauses end together", () => {
 
   it("do not wake if they were interrupted while they waited for their turn", async () => {
     let woken = 0;
-    const delays: Delay[] = Array.from({ length: SLEEPERS }, () => new Delay(1, () => woken++));
+    const first = Promise.withResolvers();
+    const delays: Delay[] = Array.from({ length: SLEEPERS }, () => new Delay(1, () => first.resolve(++woken)));
     // All timers are due when the event loop looks at them.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
-    while (woken === 0) await nextTurn();
+    await first.promise;
+    await nextTurn();
     const wokenBefore = woken;
     for (const delay of delays) delay.cancel();
     for (let turn = 0; turn < SLEEPERS; turn++) await nextTurn();

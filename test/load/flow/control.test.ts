@@ -256,3 +256,18 @@ test("a list variable under query repeats the name of its parameter", async () =
   const { urls } = await journey(flow);
   assert.deepEqual(urls, ["/a?x=1&id=1&id=a%26b&all=1%2Ca%26b&n=n0", "/b", "/c?ids=%5B1%2C%22a%26b%22%5D"]);
 });
+
+test("large bodies that arrive side by side are each captured from their own bytes, round after round", async () => {
+  const sizes = [5000, 8000, 70_000, 100_000, 300_000];
+  let served = 0;
+  const routes = Object.fromEntries(
+    sizes.map((size) => [`/${size}`, () => ({ first: ++served, text: "x".repeat(size - served), last: served, size })]),
+  );
+  const capture = (size) =>
+    Object.fromEntries(["first", "last", "size"].map((name) => [`${name}${size}`, { json: `$.${name}` }]));
+  const reports = sizes.map((size) => get(`/seen/{{ size${size} }}/{{ first${size} - last${size} }}`));
+  const round = [{ parallel: sizes.map((size) => get(`/${size}`, { capture: capture(size) })) }, ...reports];
+  const { requests } = await journey([{ loop: { count: 4 }, flow: round }], { routes });
+  const seen = requests.map(({ url }) => url).filter((url) => url.startsWith("/seen"));
+  assert.deepEqual(countsOf(seen), Object.fromEntries(sizes.map((size) => [`/seen/${size}/0`, 4])));
+});

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
@@ -177,7 +178,7 @@ for (const [where, before] of [
   ["after a response", [step("/a")]],
   ["after a think step", [{ kind: "think" as const, minMs: 1_000, maxMs: 1_000 }]],
 ] as const) {
-  test(`the next request ${where} waits while the gate is closed, and is then sent once`, (t) => {
+  test(`the next request ${where} waits while the gate is closed, and is then sent once`, async (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
     // The executor checks the gate before it starts an iteration, so the first step does not check it again.
     let open = false;
@@ -189,6 +190,7 @@ for (const [where, before] of [
     assert.deepEqual([gate.waiting, gate.wakes], [1, 1]);
     open = true;
     gate.release(9);
+    await nextTurn();
     assert.deepEqual(begun().paths, [...first, "/b", "/c"]);
     assert.ok(begun().ended);
     assert.equal(gate.waiting, 0);
@@ -208,7 +210,7 @@ test("an iteration that is interrupted at the gate leaves the gate and sends not
   assert.deepEqual([started, completed, interrupted], [1, 0, 1]);
 });
 
-test("a request that the driver defers waits at the gate, is sent again and is counted once", () => {
+test("a request that the driver defers waits at the gate, is sent again and is counted once", async () => {
   let open = true;
   const gate = gateOf(() => open);
   const outcome = iterate([step("/open"), step("/b")], { "/b": {} }, true, gate);
@@ -221,12 +223,24 @@ test("a request that the driver defers waits at the gate, is sent again and is c
   gate.release(9);
   assert.deepEqual(outcome().paths, ["/open", "/open"]);
   outcome().sink.onSettled(exchangeOf({}));
+  await nextTurn();
   assert.deepEqual(outcome().paths, ["/open", "/open", "/b"]);
   assert.deepEqual(
     outcome().totals.steps.map(({ requests }) => requests),
     [1, 1],
   );
   assert.ok(outcome().ended);
+});
+
+test("an iteration that is interrupted between a response and its next request sends nothing more", async () => {
+  const outcome = iterate([step("/open"), step("/b")], { "/b": {} });
+  outcome().sink.onSettled(exchangeOf({}));
+  outcome().iteration.interrupt();
+  await nextTurn();
+  const { totals, paths } = outcome();
+  assert.deepEqual(paths, ["/open"]);
+  const { started, completed, interrupted } = totals.scenarios[0]!;
+  assert.deepEqual([started, completed, interrupted], [1, 0, 1]);
 });
 
 test("a request outside the plan's targets is blocked and fails its checks, and the flow continues", () => {

@@ -19,6 +19,7 @@ export const SLOT = "{{}}";
 /** Matches the reserved characters that encodeURIComponent leaves unescaped, and the slash that it escapes. */
 const RESERVED_OR_SLASH = /%2F|[!'()*]/g;
 const PLAIN_PATH_VALUE = /^[A-Za-z0-9\-._~/]*$/;
+const PLAIN_JSON_VALUE = /^[ !#-[\]-~]*$/;
 
 function inPathAs(encoded: string): string {
   return encoded === "%2F" ? "/" : `%${encoded.charCodeAt(0).toString(16).toUpperCase()}`;
@@ -40,7 +41,7 @@ export function escapeComponent(value: string): string {
  * `\udXXX`.
  */
 export function escapeJson(value: string): string {
-  return JSON.stringify(value).slice(1, -1);
+  return PLAIN_JSON_VALUE.test(value) ? value : JSON.stringify(value).slice(1, -1);
 }
 
 /** Matches the text before a variable that starts the URL or is part of its origin. */

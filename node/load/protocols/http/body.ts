@@ -4,6 +4,7 @@
 import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
+import { returnSpare, spareSizeFor, takeSpare } from "./spare-buffers.ts";
 
 const NOTHING = Buffer.alloc(0);
 
@@ -35,26 +36,20 @@ export function keptBytes(): number {
 export class KeptBody {
   /** True if bytes were refused because of the thread's budget. */
   isOverBudget = false;
+  readonly #isBorrowed: boolean;
   #memory: Buffer = NOTHING;
   #length = 0;
+
+  /** The memory of a borrowed body comes from the spare buffers, and `recycle` returns it there. */
+  constructor(isBorrowed = false) {
+    this.#isBorrowed = isBorrowed;
+  }
 
   /** Appends bytes to the body. Returns false if that would exceed the limit per body or the thread's budget. */
   append(bytes: Buffer, from: number, to: number): boolean {
     const needed = this.#length + to - from;
     if (needed > MAX_KEPT_BODY_BYTES) return false;
-    if (needed > this.#memory.length) {
-      // Most bodies arrive in one piece, so the first allocation has the exact size.
-      const isFirst = this.#length === 0;
-      const doubled = Math.min(MAX_KEPT_BODY_BYTES, Math.max(this.#memory.length * 2, FIRST_BODY_BYTES));
-      const size = isFirst ? needed : Math.max(needed, doubled);
-      const more = size - this.#memory.length;
-      this.isOverBudget = allocatedBytes + more > MAX_KEPT_BODIES_BYTES;
-      if (this.isOverBudget) return false;
-      allocatedBytes += more;
-      const grown = Buffer.allocUnsafe(size);
-      this.#memory.copy(grown, 0, 0, this.#length);
-      this.#memory = grown;
-    }
+    if (needed > this.#memory.length && !this.#grow(needed)) return false;
     bytes.copy(this.#memory, this.#length, from, to);
     this.#length = needed;
     return true;
@@ -65,7 +60,30 @@ export class KeptBody {
     allocatedBytes -= this.#memory.length;
   }
 
+  /** Empties a borrowed body that has been released and read. */
+  recycle(): void {
+    returnSpare(this.#memory);
+    this.#memory = NOTHING;
+    this.#length = 0;
+  }
+
   bytes(): Buffer {
     return this.#length === this.#memory.length ? this.#memory : this.#memory.subarray(0, this.#length);
+  }
+
+  #grow(needed: number): boolean {
+    // Most bodies arrive in one piece, so the first allocation has the exact size.
+    const doubled = Math.min(MAX_KEPT_BODY_BYTES, Math.max(this.#memory.length * 2, FIRST_BODY_BYTES));
+    const wanted = this.#length === 0 ? needed : Math.max(needed, doubled);
+    const size = this.#isBorrowed ? spareSizeFor(wanted) : wanted;
+    const more = size - this.#memory.length;
+    this.isOverBudget = allocatedBytes + more > MAX_KEPT_BODIES_BYTES;
+    if (this.isOverBudget) return false;
+    allocatedBytes += more;
+    const grown = this.#isBorrowed ? takeSpare(size) : Buffer.allocUnsafe(size);
+    if (this.#length > 0) this.#memory.copy(grown, 0, 0, this.#length);
+    if (this.#isBorrowed) returnSpare(this.#memory);
+    this.#memory = grown;
+    return true;
   }
 }

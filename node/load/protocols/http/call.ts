@@ -88,7 +88,10 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   /** Ends the call successfully once the complete response has arrived. */
   succeed(endMs: number): void {
-    if (this.settle(null, endMs)) this.#sink.onSettled(this);
+    if (!this.settle(null, endMs)) return;
+    this.#sink.onSettled(this);
+    // The body of a redirect may still become the sample of a failure.
+    if (this.request.borrowsBody === true && this.status < 300) this.#body?.recycle();
   }
 
   fail(errorDetail: ErrorDetail): void {
@@ -111,7 +114,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
       return true;
     }
     if (this.request.keepBody) {
-      this.#body ??= new KeptBody();
+      this.#body ??= new KeptBody(this.request.borrowsBody);
       if (!this.#body.append(bytes, from, to)) return false;
     } else if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
     return this.bytesReceived <= MAX_RESPONSE_BYTES;

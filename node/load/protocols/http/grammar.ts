@@ -44,6 +44,10 @@ export function trimmed(value: string): string {
   return value.slice(from, to);
 }
 
+export function isDigit(byte: number): boolean {
+  return byte >= 0x30 && byte <= 0x39;
+}
+
 function isSpace(code: number): boolean {
   return code === SPACE || code === TAB;
 }

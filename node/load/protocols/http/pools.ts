@@ -22,6 +22,9 @@ export class Pools<P extends Pool & Divisible<P>> {
   /** This index is for requests without a network. Each network has one of its own. */
   #index: Index<P> = new WeakMap();
   #networkIndexes = new WeakMap<Network, Index<P>>();
+  /** Most requests use the pool of the one before them, and then need no lookup. */
+  #latest: { origin: string; http: HttpOptions; host: string | null; network: Network | undefined; shared: P } | null =
+    null;
   #sweepAtSize = MAX_POOLS;
 
   /** `variantOf` returns a text that differs between options whose requests cannot share connections. */
@@ -39,7 +42,18 @@ export class Pools<P extends Pool & Divisible<P>> {
     const { origin, http = NO_OPTIONS, network } = request;
     // Without TLS a connection is not tied to a name. The fifth character tells "https:" from "http:".
     const host = origin[4] === "s" ? hostHeaderOf(request.headers) : null;
-    const shared = this.#indexOf(network).get(http)?.get(origin)?.get(host) ?? this.#add(request, http, host);
+    let latest = this.#latest;
+    if (
+      latest === null ||
+      latest.origin !== origin ||
+      latest.http !== http ||
+      latest.host !== host ||
+      latest.network !== network
+    ) {
+      const found = this.#indexOf(network).get(http)?.get(origin)?.get(host) ?? this.#add(request, http, host);
+      latest = this.#latest = { origin, http, host, network, shared: found };
+    }
+    const { shared } = latest;
     const { pool = "shared" } = http;
     return pool === "shared" ? shared : this.#users.of(shared, sink, pool === "per-iteration");
   }
@@ -84,6 +98,7 @@ export class Pools<P extends Pool & Divisible<P>> {
   }
 
   #clearIndexes(): void {
+    this.#latest = null;
     this.#index = new WeakMap();
     this.#networkIndexes = new WeakMap();
   }

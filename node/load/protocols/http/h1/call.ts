@@ -5,6 +5,7 @@ import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "../../../base/error-details.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
+import { isUsuallyAbsent } from "./head-cache.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";
 import type { Message } from "./request.ts";
 
@@ -37,6 +38,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   /** True once the last byte of the request has been handed to the operating system. */
   isWritten = false;
   #head = "";
+  #isPlain = false;
 
   constructor(request: PreparedRequest, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
     super(request, sink, deadlines, startMs);
@@ -52,29 +54,33 @@ export class Http1Call extends HttpCall implements ResponseSink {
   }
 
   override values(name: string): string[] {
-    // Every check of a body looks for `content-encoding`, which is usually absent. That is far cheaper to see without splitting the head.
-    if (!lowerCased(this.#head).includes(name)) return [];
-    return this.fields().flatMap(([field, value]) => (field.toLowerCase() === name ? [value] : []));
+    // It is far cheaper to see that a header is absent than to split the head.
+    if ((this.#isPlain && isUsuallyAbsent(name)) || !lowerCased(this.#head).includes(name)) return [];
+    return this.headers().filter((_, i, all) => i % 2 === 1 && all[i - 1]!.toLowerCase() === name);
   }
 
+  /** Returns the response's header names and values in the order received. */
   headers(): string[] {
+    const head = this.#head.replace(FOLD, " ");
     const headers: string[] = [];
-    for (const [name, value] of this.fields()) headers.push(name, value);
+    // Each line but the status line and the empty one at the end has a colon.
+    for (
+      let from = head.indexOf("\n") + 1, colon = head.indexOf(":", from);
+      colon >= 0;
+      colon = head.indexOf(":", from)
+    ) {
+      const end = head.indexOf("\n", colon);
+      headers.push(
+        trimmed(head.slice(from, colon)),
+        trimmed(head.slice(colon + 1, head[end - 1] === "\r" ? end - 1 : end)),
+      );
+      from = end + 1;
+    }
     return headers;
   }
 
   statusLine(): string {
     return this.#head.split(LINE_END, 1)[0]!;
-  }
-
-  /** Returns the response's header names and values in the order received. */
-  fields(): (readonly [string, string])[] {
-    // The slice drops the status line and the two empty strings left by the final line ends.
-    const lines = this.#head.replace(FOLD, " ").split(LINE_END).slice(1, -2);
-    return lines.map((line) => {
-      const colon = line.indexOf(":");
-      return [trimmed(line.slice(0, colon)), trimmed(line.slice(colon + 1))] as const;
-    });
   }
 
   /** Resets the call for a retry after an earlier response closed its connection. Only the byte counts are kept. */
@@ -89,6 +95,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     if (this.isSettled) return true;
     this.status = parser.status;
     this.#head = parser.head;
+    this.#isPlain = parser.isPlain;
     return parser.length <= this.maxBodyBytes;
   }
 

@@ -226,7 +226,9 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #complete(call: Http1Call, nowMs: number, isMore: boolean): void {
     const { persists, keepAliveSeconds } = this.#parser;
     this.#isReadingResponse = false;
-    this.#calls.shift();
+    // Unlike `shift`, `pop` is compiled inline and keeps the array's memory for the next request.
+    if (this.#calls.length === 1) this.#calls.pop();
+    else this.#calls.shift();
     if (this.#calls.length === 0) this.idle.onIdle(nowMs, keepAliveSeconds);
     const isOver =
       !persists || call.message.closes || !call.isWritten || ((isMore || this.isRetired) && this.#calls.length === 0);

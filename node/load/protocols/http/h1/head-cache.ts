@@ -1,5 +1,7 @@
-// Caches the last response head (status line and headers) that was parsed. Targets often send identical heads, and
-// comparing bytes is cheaper than parsing them.
+// Caches the last response head (status line and headers) that was parsed. Targets often send heads that differ
+// only in their `content-length`, and comparing bytes is cheaper than parsing them.
+
+import { isDigit } from "../grammar.ts";
 
 /** The parts of a response head that determine message framing and connection reuse. */
 export interface HeadFacts {
@@ -20,6 +22,14 @@ export interface HeadFacts {
 const MAX_CACHED_BYTES = 1024;
 /** After this many misses in a row, the cache is consulted only once per this many responses. */
 const MAX_MISSES = 32;
+/** A double holds this many digits exactly. A head with a longer length is parsed. */
+const MAX_LENGTH_DIGITS = 15;
+const USUALLY_ABSENT = /content-encoding|set-cookie/i;
+
+/** Returns true for a header that is looked for in every response, and that a plain head does not have. */
+export function isUsuallyAbsent(name: string): boolean {
+  return name === "content-encoding" || name === "set-cookie";
+}
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.status = from.status;
@@ -40,58 +50,93 @@ export class HeadCache implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
-  readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);
-  /** A 32-bit view of `#bytes`, which allows comparing four bytes at a time. */
-  readonly #words = new Int32Array(this.#bytes.buffer, this.#bytes.byteOffset, MAX_CACHED_BYTES / 4);
-  #length = 0;
-  /** The most recent read buffer, kept with its 32-bit view so that the view is not created for every response. */
-  #source: Buffer | null = null;
-  #sourceWords: Int32Array = new Int32Array(0);
-  #misses = 0;
-  #text: string | null = null;
   /** This changes with every hit, so that a caller can tell whether a head was the cached one. */
   hitParity = 0;
+  readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);
+  /** The views allow comparing four bytes at a time. */
+  readonly #view = viewOf(this.#bytes);
+  #length = 0;
+  /** The digits of `content-length` lie between these offsets. Both are `#length` if the digits may not differ. */
+  #digitsFrom = 0;
+  #digitsTo = 0;
+  /** The most recent read buffer, kept with its view so that the view is not created for every response. */
+  #source: Buffer = this.#bytes;
+  #sourceView = this.#view;
+  #misses = 0;
+  #text: string | null = null;
+  #isPlain: boolean | null = null;
+  #isIdentical = false;
 
-  /** The cached head as Latin-1. */
-  get text(): string {
-    return (this.#text ??= this.#bytes.toString("latin1", 0, this.#length));
+  /** The head of the latest hit as Latin-1, or null if its length is not the cached one. */
+  get text(): string | null {
+    return this.#isIdentical ? this.#cachedText() : null;
+  }
+
+  /** True if the cached head has no header for which `isUsuallyAbsent` holds. */
+  get isPlain(): boolean {
+    return (this.#isPlain ??= !USUALLY_ABSENT.test(this.#cachedText()));
   }
 
   /**
    * If the input starts with the cached head, this fills `facts` and returns the head's length. Otherwise it returns 0.
    */
   lookUp(bytes: Buffer, from: number, to: number, facts: HeadFacts): number {
-    const length = this.#length;
-    // A head that follows another response in the same read may be unaligned, so it is parsed instead.
-    if (length === 0 || to - from < length || from !== 0 || !this.#isWorthwhile()) return 0;
-    if (bytes !== this.#source && !this.#view(bytes)) return 0;
-    const words = length >> 2;
-    for (let i = 0; i < words; i++) if (this.#sourceWords[i] !== this.#words[i]) return 0;
-    for (let i = words << 2; i < length; i++) if (bytes[i] !== this.#bytes[i]) return 0;
+    if (this.#length === 0 || !this.#isWorthwhile()) return 0;
+    if (bytes !== this.#source) this.#sourceView = viewOf((this.#source = bytes));
+    if (!this.#matches(from, to, 0, this.#digitsFrom)) return 0;
+    const digitsAt = from + this.#digitsFrom;
+    let at = digitsAt;
+    let { contentLength } = this;
+    if (this.#digitsFrom < this.#digitsTo) {
+      const end = Math.min(to, at + MAX_LENGTH_DIGITS);
+      for (contentLength = 0; at < end && isDigit(bytes[at]!); at++)
+        contentLength = 10 * contentLength + bytes[at]! - 0x30;
+      if (at === digitsAt || !this.#matches(at, to, this.#digitsTo, this.#length)) return 0;
+    }
     this.#misses = 0;
     this.hitParity ^= 1;
+    this.#isIdentical = contentLength === this.contentLength && at - from === this.#digitsTo;
     copyFacts(this, facts);
-    return length;
+    facts.contentLength = contentLength;
+    return at - from + this.#length - this.#digitsTo;
   }
 
-  /** Records a cache miss and stores the head that was just parsed. */
-  store(bytes: Buffer, from: number, to: number, facts: HeadFacts): void {
+  /**
+   * Records a cache miss and stores the head that was just parsed. `digitsAt` is the offset of its `content-length`
+   * value, or -1 unless it has exactly one.
+   */
+  store(bytes: Buffer, from: number, to: number, facts: HeadFacts, digitsAt: number): void {
     this.#misses++;
     if (to - from > MAX_CACHED_BYTES || !this.#isWorthwhile()) return;
     this.#length = bytes.copy(this.#bytes, 0, from, to);
+    this.#digitsFrom = this.#digitsTo = digitsAt < 0 ? this.#length : digitsAt - from;
+    while (this.#digitsTo < this.#length && isDigit(this.#bytes[this.#digitsTo]!)) this.#digitsTo++;
     this.#text = null;
+    this.#isPlain = null;
     copyFacts(facts, this);
   }
 
-  /** Creates the 32-bit view of a read buffer. Returns false if the buffer is not aligned to four bytes. */
-  #view(bytes: Buffer): boolean {
-    if (bytes.byteOffset % 4 !== 0) return false;
-    this.#source = bytes;
-    this.#sourceWords = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >> 2);
+  #cachedText(): string {
+    return (this.#text ??= this.#bytes.toString("latin1", 0, this.#length));
+  }
+
+  /** Returns true if the input from `at` on starts with a part of the cached head. */
+  #matches(at: number, to: number, partFrom: number, partTo: number): boolean {
+    if (to - at < partTo - partFrom) return false;
+    const source = this.#sourceView;
+    const view = this.#view;
+    const shift = at - partFrom;
+    let i = partFrom;
+    for (; i + 4 <= partTo; i += 4) if (source.getInt32(i + shift, true) !== view.getInt32(i, true)) return false;
+    for (; i < partTo; i++) if (source.getUint8(i + shift) !== view.getUint8(i)) return false;
     return true;
   }
 
   #isWorthwhile(): boolean {
     return this.#misses < MAX_MISSES || this.#misses % MAX_MISSES === 0;
   }
+}
+
+function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
+  return new DataView(buffer, byteOffset, length);
 }

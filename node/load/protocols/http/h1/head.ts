@@ -4,7 +4,7 @@
 // A head may have the flaws that curl accepts, as long as they cannot change where the response ends: lines that end in
 // a bare LF, folded lines, odd characters in names and values, and a length that is repeated. Trailers may have none.
 
-import { COLON, COMMA, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
+import { COLON, COMMA, CR, isDigit, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
 import { keepAliveSecondsOf } from "../idle-timeout.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { HeadFacts, HeadCache } from "./head-cache.ts";
@@ -83,10 +83,6 @@ function isHarmlessControl(byte: number): boolean {
   return byte !== CR && byte !== LF && byte !== 0;
 }
 
-function isDigit(byte: number): boolean {
-  return byte >= 0x30 && byte <= 0x39;
-}
-
 export class HeadParser implements HeadFacts {
   status = 0;
   minor = 1;
@@ -105,6 +101,8 @@ export class HeadParser implements HeadFacts {
   #partial = "";
   /** The `content-length` value that is being read, or -1 before its first digit. */
   #digits = -1;
+  /** The offset of the `content-length` value in the latest input, or -1 if the value is absent or repeated. */
+  #digitsAt = -1;
   #sizeBytes = 0;
   readonly #headCache: HeadCache;
 
@@ -155,8 +153,9 @@ export class HeadParser implements HeadFacts {
       this.#sizeBytes = known;
       return from + known;
     }
+    this.#digitsAt = -1;
     const end = this.#read(bytes, from, to);
-    if (this.isDone) this.#headCache.store(bytes, from, end, this);
+    if (this.isDone) this.#headCache.store(bytes, from, end, this, this.#digitsAt);
     return end;
   }
 
@@ -318,6 +317,7 @@ export class HeadParser implements HeadFacts {
     if (length < 0) return this.#fail("content-length", at);
     // Equal lengths count as one, whether they are in one header or in several (RFC 9110, 8.6).
     if (this.contentLength >= 0 && this.contentLength !== length) return this.#fail("framing twice", at);
+    this.#digitsAt = this.contentLength < 0 ? from : -1;
     this.contentLength = length;
     this.#state = LENGTH_END;
     return at;

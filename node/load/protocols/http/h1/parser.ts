@@ -34,6 +34,8 @@ export class ResponseParser {
   saysClose = false;
   /** The raw status line and headers, if they are kept. The value is only valid during `onHead`. */
   head = "";
+  /** True if the head is known to have no header for which `isUsuallyAbsent` holds. */
+  isPlain = false;
   readonly #head: HeadParser;
   readonly #cache: HeadCache;
   readonly #chunks = new ChunkParser();
@@ -134,7 +136,9 @@ export class ResponseParser {
     const end = this.#head.parse(bytes, from, to);
     // The sample of an error needs `content-encoding`. Earlier reads can only have held a part of the status line.
     const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
-    if (isKept) this.head += cache.hitParity === hitParity ? bytes.toString("latin1", from, end) : cache.text;
+    const isCached = cache.hitParity !== hitParity;
+    if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
+    this.isPlain = isKept && isCached && cache.isPlain;
     if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;

@@ -82,9 +82,8 @@ export class RequestEncoder {
     for (let i = 0; i + 1 < sent.length; i += 2) {
       const name = sent[i]!;
       const value = sent[i + 1]!;
-      if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value)) return null;
-      const key = name.toLowerCase();
-      if (REFUSED_HEADERS.has(key)) return null;
+      const key = keyOf(name);
+      if (key === null || !HEADER_VALUE_PATTERN.test(value)) return null;
       if (key === "host") host = value;
       else if (key === "connection") {
         const options = listOf(value);
@@ -111,6 +110,20 @@ export class RequestEncoder {
       message: null,
     };
   }
+}
+
+const MAX_KNOWN_NAMES = 1000;
+/** A step with a variable in a header composes its headers for each request, but their names stay the same. */
+const keys = new Map<string, string>();
+
+/** Returns a header's name in lower case, or null if the header may not be sent. */
+function keyOf(name: string): string | null {
+  const known = keys.get(name);
+  if (known !== undefined) return known;
+  const key = name.toLowerCase();
+  if (!IS_TOKEN.test(name) || REFUSED_HEADERS.has(key)) return null;
+  if (keys.size < MAX_KNOWN_NAMES) keys.set(name, key);
+  return key;
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */

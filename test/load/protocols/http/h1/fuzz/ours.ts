@@ -97,5 +97,7 @@ function evaluate({ method, pieces }: FuzzCase, headCache: HeadCache): Outcome {
   socket!.emit("close");
   if (settled !== 1) throw new Error(`the request was settled ${settled} times`);
   if (call.error !== null) return { error: call.error, status: 0, head: "", body: "", kept: false };
-  return { error: null, status: call.status, head: headOf(call.fields()), body: call.body.toString("latin1"), kept };
+  const received = call.headers();
+  const fields = received.flatMap((name, i) => (i % 2 === 0 ? [[name, received[i + 1]!] as const] : []));
+  return { error: null, status: call.status, head: headOf(fields), body: call.body.toString("latin1"), kept };
 }
