@@ -3,18 +3,18 @@
 import { parseArgs } from "node:util";
 import { runBaseline } from "./baseline.ts";
 import { runData } from "./data.ts";
+import { runGarbage } from "./engine/garbage.ts";
+import { runGrowth } from "./engine/growth.ts";
+import { runMemory } from "./engine/memory.ts";
+import { runSteady } from "./engine/steady.ts";
+import { runThink } from "./engine/think.ts";
 import { printFigures } from "./figures.ts";
-import { runGarbage } from "./garbage.ts";
-import { runGrowth } from "./growth.ts";
 import { runJourneys } from "./journeys.ts";
-import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, runRow, writeDocs } from "./peers/command.ts";
 import { WORKLOADS } from "./peers/workloads.ts";
 import { runReceiver } from "./receiver.ts";
 import { runScripts } from "./scripts.ts";
 import { runStart } from "./start.ts";
-import { runSteady } from "./steady.ts";
-import { runThink } from "./think.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
 

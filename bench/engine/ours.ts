@@ -3,15 +3,15 @@
 import { readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { MALLOC } from "../node/cli/heap.ts";
-import type { Summary } from "../node/core/summary-type.ts";
-import { positive } from "./peers/command.ts";
-import { type Cost, type Listener, measure } from "./peers/measure.ts";
-import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
-import { write } from "./peers/scripts.ts";
-import { Target } from "./peers/target.ts";
+import { MALLOC } from "../../node/cli/heap.ts";
+import type { Summary } from "../../node/core/summary-type.ts";
+import { positive } from "../peers/command.ts";
+import { type Cost, type Listener, measure } from "../peers/measure.ts";
+import { cores, type Pin, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
+import { write } from "../peers/scripts.ts";
+import { Target } from "../peers/target.ts";
 
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const GRACE_MS = 60_000;
 
 export interface Steady {

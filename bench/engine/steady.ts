@@ -1,9 +1,9 @@
 // Runs a constant rate, checks that the target counted what was scheduled and reported, and measures how evenly it
 // arrived.
 
-import type { Trend } from "../node/core/summary-type.ts";
+import type { Trend } from "../../node/core/summary-type.ts";
+import { binned, pacingOf, variationOf } from "../peers/pacing.ts";
 import { runOurs, type SteadyFlags, steadyOf, withTarget } from "./ours.ts";
-import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
 import { stolenSeconds } from "./stolen.ts";
 
 const SECONDS = 60;

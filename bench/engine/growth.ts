@@ -1,10 +1,10 @@
 // Implements `npm run bench -- growth`, which runs each dimension of a test at its usual size and at ten times that.
 // The CPU time per unit of work should stay about the same.
 
+import { CATALOG_PATH, LARGE_CATALOG_PATH } from "../peers/bodies.ts";
+import { among } from "../peers/command.ts";
+import { CATALOG_CHECKS } from "../peers/scripts.ts";
 import { type OursOptions, runScenario, withTarget } from "./ours.ts";
-import { CATALOG_PATH, LARGE_CATALOG_PATH } from "./peers/bodies.ts";
-import { among } from "./peers/command.ts";
-import { CATALOG_CHECKS } from "./peers/scripts.ts";
 
 const SECONDS = 10;
 const RATE = 10_000;

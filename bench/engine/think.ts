@@ -1,10 +1,10 @@
 // Implements `npm run bench -- think`. nginx responds within a millisecond, so any longer time that is reported for
 // 10,000 VUs on one load thread is loadswarm's own.
 
-import type { Trend } from "../node/core/summary-type.ts";
+import type { Trend } from "../../node/core/summary-type.ts";
+import { IMPORTS } from "../peers/k6-sources.ts";
+import { write } from "../peers/scripts.ts";
 import { type Result, runFile, runScenario, withTarget } from "./ours.ts";
-import { IMPORTS } from "./peers/k6-sources.ts";
-import { write } from "./peers/scripts.ts";
 
 const VUS = 10_000;
 const SECONDS = 8;

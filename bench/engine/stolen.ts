@@ -1,7 +1,7 @@
 // Reads the CPU time that the hypervisor took from a core, during which no generator can be on time.
 
 import { readFileSync } from "node:fs";
-import type { Pin } from "./peers/pin.ts";
+import type { Pin } from "../peers/pin.ts";
 
 /**
  * This is the index of steal time in a CPU line of /proc/stat, after user, nice, system, idle, iowait, irq and softirq

@@ -1,5 +1,7 @@
 // Checks that memory stays flat at a constant rate, by the slope of resident memory after start-up.
 
+import { GET_AND_CHECK } from "../peers/k6-sources.ts";
+import { write } from "../peers/scripts.ts";
 import {
   type OursOptions,
   type Result,
@@ -10,8 +12,6 @@ import {
   steadyOf,
   withTarget,
 } from "./ours.ts";
-import { GET_AND_CHECK } from "./peers/k6-sources.ts";
-import { write } from "./peers/scripts.ts";
 
 const SECONDS = 600;
 /**
