@@ -20,6 +20,12 @@ export const LAPSED_TICK_MS = 10;
 export const MAX_STARTS_PER_TURN = 64;
 
 /**
+ * At most this many pauses end in one turn. The first response waits for the requests of the others, about 10 µs for
+ * each. With a smaller value, the pauses of a busy thread would last longer than planned.
+ */
+export const MAX_WAKE_UPS_PER_TURN = 16;
+
+/**
  * When an iteration ends and an arrival is overdue by more than this, a turn is triggered immediately. Timers have
  * millisecond resolution, so two turns could otherwise be 2 ms apart. A larger value adds as much to the pacing error
  * (measured at 20,000/s: p90 is 1.2 ms, and 1.7 ms without these turns). A smaller value causes many small batches,

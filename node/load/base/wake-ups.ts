@@ -1,7 +1,7 @@
 // Decides when a waiting VU goes on. A response is timed when the thread reads it, so any work that the thread does
 // before reading would count as the target's time.
 
-import { MAX_STARTS_PER_TURN } from "../limits.ts";
+import { MAX_WAKE_UPS_PER_TURN } from "../limits.ts";
 
 export interface Sleeper {
   /** The VU may have been interrupted while it waited for its turn, which this method has to check. */
@@ -10,7 +10,7 @@ export interface Sleeper {
 
 const waiting: Sleeper[] = [];
 /** This many more sleepers may wake before the thread has looked at its sockets again. */
-let left = MAX_STARTS_PER_TURN;
+let left = MAX_WAKE_UPS_PER_TURN;
 
 /**
  * Wakes the sleeper at once, or in a later turn of the event loop if many have just woken. The order is kept. Node runs
@@ -19,15 +19,15 @@ let left = MAX_STARTS_PER_TURN;
  */
 export function wakeInTurn(sleeper: Sleeper): void {
   if (left === 0) return void waiting.push(sleeper);
-  if (left-- === MAX_STARTS_PER_TURN) setImmediate(nextTurn);
+  if (left-- === MAX_WAKE_UPS_PER_TURN) setImmediate(nextTurn);
   sleeper.wake();
 }
 
 function nextTurn(): void {
-  left = waiting.length === 0 ? MAX_STARTS_PER_TURN : 0;
+  left = waiting.length === 0 ? MAX_WAKE_UPS_PER_TURN : 0;
   if (left > 0) return;
   // Each sleeper gets a callback of its own, so that the promises of one script continue before the next one wakes.
-  for (const sleeper of waiting.splice(0, MAX_STARTS_PER_TURN)) setImmediate(wake, sleeper);
+  for (const sleeper of waiting.splice(0, MAX_WAKE_UPS_PER_TURN)) setImmediate(wake, sleeper);
   setImmediate(nextTurn);
 }
 

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { wakeInTurn } from "../../../node/load/base/wake-ups.ts";
-import { MAX_STARTS_PER_TURN } from "../../../node/load/limits.ts";
+import { MAX_WAKE_UPS_PER_TURN } from "../../../node/load/limits.ts";
 import { Delay } from "../../../node/load/script/vu/event-loop.ts";
 
 const SLEEPERS = 1000;
@@ -23,7 +23,7 @@ describe("VUs whose pauses end together", () => {
     for (let i = 0; i < SLEEPERS; i++) wakeInTurn({ wake: () => woken.push(i) === 1 && target.write("response") });
     while (woken.length < SLEEPERS) await nextTurn();
     assert.deepEqual(woken, [...Array(SLEEPERS).keys()]);
-    assert.ok(wokenAtRead <= 2 * MAX_STARTS_PER_TURN, `${wokenAtRead} had woken`);
+    assert.ok(wokenAtRead <= 2 * MAX_WAKE_UPS_PER_TURN, `${wokenAtRead} had woken`);
   });
 
   it("do not wake if they were interrupted while they waited for their turn", async () => {
