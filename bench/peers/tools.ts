@@ -181,11 +181,13 @@ export function k6Path(): string {
   return path;
 }
 
-/** Returns the version that a tool prints, or the one that install.sh pins if the tool cannot print it. */
+/** Returns the version that a tool prints. If it cannot print one, install.sh pins it or Debian knows it. */
 export function versionOf(tool: Tool, path: string): string {
-  if (tool.versionArgs === undefined)
-    return new RegExp(` ${tool.binary} \\S+ v(\\S+)`).exec(readFileSync(INSTALL, "utf8"))?.[1] ?? "";
-  const { stdout, stderr } = spawnSync(path, tool.versionArgs, { encoding: "utf8", timeout: 30_000 });
+  const pinned = new RegExp(` ${tool.binary} \\S+ v(\\S+)`).exec(readFileSync(INSTALL, "utf8"))?.[1];
+  if (tool.versionArgs === undefined && pinned !== undefined) return pinned;
+  const [command, args] =
+    tool.versionArgs === undefined ? ["dpkg-query", ["--show", tool.name]] : [path, tool.versionArgs];
+  const { stdout, stderr } = spawnSync(command, args, { encoding: "utf8", timeout: 30_000 });
   return /\d+\.\d+[\w.-]*/.exec(`${stdout}\n${stderr}`)?.[0] ?? "";
 }
 

@@ -11,12 +11,12 @@ import { rowOf, type Stub } from "../../protocols/table.ts";
  */
 export const PASSES = 2;
 /**
- * The duration of one pass. A shorter pass leaves code uncompiled. A longer one costs CPU time and delays runs on a
- * single agent.
+ * The duration of one pass. A shorter pass leaves code uncompiled: with 150 ms, a thread that shares one core with the
+ * compiler drops about 1,000 arrivals when it starts at 20,000 per second. A longer one delays runs on a single agent.
  */
-export const PASS_MS = 150;
+export const PASS_MS = 250;
 /** The pause between the warm-up and the run, in which connections close and pending compilation finishes. */
-export const SETTLE_MS = 100;
+export const SETTLE_MS = 200;
 /** The warm-up starts this long before its run. */
 export const WARMUP_LEAD_MS = PASSES * PASS_MS + SETTLE_MS;
 
@@ -28,7 +28,7 @@ const MIN_PER_SECOND = 2_000;
  * A warm-up pass ramps from a fifth of its peak rate to at most this many requests per second. A thread that also
  * serves its own requests cannot do much more with unoptimized code, and would leave the compiler no CPU time.
  */
-const MAX_PER_SECOND = 5_000;
+const MAX_PER_SECOND = 10_000;
 const INITIAL_FRACTION = 0.2;
 /** A scenario's initial rate is measured over this period from its start. */
 const BEGINNING_MS = 1000;

@@ -63,9 +63,9 @@ it("the warm-up plan keeps the requests, and drops think steps, real targets and
     steps.map((one) => one.kind === "request" && one.url),
     ["/a?k={{ iterationInTest }}", `${STUB}/b`],
   );
-  // The worker ramps up to 5,000 requests per second: it owns half of the iterations, and each has 2 requests.
+  // The worker ramps up to 10,000 requests per second: it owns half of the iterations, and each has 2 requests.
   const { curve } = executor as ArrivalRateExecutor;
-  assert.deepEqual(curve, { startPerSecond: 1_000, stages: [{ durationMs: PASS_MS, targetPerSecond: 5_000 }] });
+  assert.deepEqual(curve, { startPerSecond: 2_000, stages: [{ durationMs: PASS_MS, targetPerSecond: 10_000 }] });
   assert.equal(new RateCurve(curve).durationMs, PASS_MS);
   assert.doesNotThrow(() => compileFlows(warmupPlan));
 });
