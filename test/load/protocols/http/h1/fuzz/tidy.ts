@@ -32,11 +32,14 @@ function tidyHead(head: string): string {
     if (isFoldable) tidy.push(`${IS_TOKEN.test(name) ? name : "odd"}:${value.replace(CONTROL, "?")}`);
     else if (isCut && /^(?![\t ])[\t\x20-\x39\x3b-\x7e\x80-\xff]+$/.test(line)) tidy.push("cut");
     else if (name?.toLowerCase() === "content-length" && /^[\t ]*\d+[\t ]*(?:,[\t ]*\d+[\t ]*)*$/.test(value)) {
+      let isRepeated = false;
       for (const length of value.split(",")) {
-        if (!lengths.has(Number(length))) tidy.push(`${name}:${length}`);
+        isRepeated = lengths.has(Number(length));
+        if (!isRepeated) tidy.push(`${name}:${length}`);
         lengths.add(Number(length));
       }
-      if (isCut) tidy.push("");
+      // A length that was cut off stays unfinished. If it was left out, the line before it needs its end.
+      if (isCut && isRepeated) tidy.push("");
     } else tidy.push(line);
   }
   return tidy.join("\r\n");
