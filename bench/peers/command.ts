@@ -1,5 +1,4 @@
-// Implements `npm run bench -- peers`, and `row`, which print a comparison, and `npm run bench -- docs`, which puts one into the
-// manual.
+// Implements `npm run bench -- peers` and `row`, which print a comparison, and `docs`, which puts one into the manual.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

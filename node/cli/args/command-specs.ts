@@ -275,10 +275,10 @@ export const COMMAND_SPECS = {
       {
         name: "requests-per-core",
         type: "number",
-        default: 10_000,
+        default: null,
         min: 1,
         value: "R",
-        help: "requests per second that one load thread can send on your machines",
+        help: "requests per second of one load thread on your machines (default: 15000, or 12000 for a script)",
       },
       {
         name: "target-addresses",

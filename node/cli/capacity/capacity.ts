@@ -49,6 +49,9 @@ export interface Capacity {
   readonly limits: readonly Limit[];
 }
 
+/** One load thread is taken to send this many requests per second. docs/sizing.md derives both from the benchmarks. */
+export const REQUESTS_PER_CORE = { plan: 15_000, script: 12_000 } as const;
+
 /** This many cores per node are reserved for the kubelet, the system and the agent's main thread. */
 const RESERVED_CORES = 1;
 /** The estimate uses at most this fraction of any limit, because shares are uneven while agents join and leave. */
@@ -71,6 +74,8 @@ const OWN_FILES = 300;
 const AGENT_MIB = 130;
 const WORKER_MIB = 17;
 const ITERATION_KIB = 10;
+/** A script with 550 requests needs this much more than a plan, for its sandbox process and its compilation. */
+const SCRIPT_MIB = 280;
 /**
  * A request step takes this much in the agent and in each load thread. Both were measured with 5,000 checked steps,
  * and the thread's 13 kB is rounded up, because sketches grow with the spread of the response times.
@@ -88,13 +93,13 @@ const PUSH_EVERY_S = 5;
 const SERIES_BYTES = 36;
 
 /** `steps` is the number of request steps in the plan. */
-export function capacityFor(demand: Demand, machines: Machines, steps = 1): Capacity {
+export function capacityFor(demand: Demand, machines: Machines, steps = 1, isScript = false): Capacity {
   const workers = Math.max(1, machines.nodeCores - RESERVED_CORES);
   const agents = machines.nodes ?? minAgentsFor(demand, machines, workers);
   const limits = limitsOf(demand, machines, workers, agents).sort((a, b) => b.used - a.used);
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
   const iterationsKiB = (ITERATION_KIB * demand.iterationsInFlight) / agents;
-  const memoryMiB = AGENT_MIB + WORKER_MIB * workers + (stepsKiB + iterationsKiB) / 1024;
+  const memoryMiB = AGENT_MIB + (isScript ? SCRIPT_MIB : 0) + WORKER_MIB * workers + (stepsKiB + iterationsKiB) / 1024;
   const namedSeries = Math.min(MAX_SERIES, Math.max(SERIES, STEP_SERIES * steps));
   const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : namedSeries;
   const samplesPerSecond = (seriesPerAgent * agents) / PUSH_EVERY_S;

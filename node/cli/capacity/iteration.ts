@@ -90,7 +90,7 @@ export function assumptionsOf(plan: Plan, { requests = null, thinkMs = null }: G
       "a script's options give its iterations and VUs, but only running it shows what an iteration does",
       ...(requests === null ? [`an iteration is taken to send one request; ${remedy}`] : []),
       ...(thinkMs === null ? ["an iteration is taken not to sleep; --think-time sets its pauses"] : []),
-      "the script's own CPU time and memory are not included; measure --requests-per-core with this script",
+      "CPU time and memory are those of a simple recorded script; measure --requests-per-core with this script",
     ];
   }
   const steps = requests === null ? plan.scenarios.flatMap(({ flow }) => stepsIn(flow)) : [];

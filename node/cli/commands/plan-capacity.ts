@@ -5,7 +5,7 @@ import { printable } from "../../common/printable.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
-import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
+import { type Capacity, capacityFor, type Limit, REQUESTS_PER_CORE } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
 import { assumptionsOf } from "../capacity/iteration.ts";
 import type { Invocation } from "../invocation.ts";
@@ -17,17 +17,18 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
   const { "requests-per-iteration": requests, "think-time": thinkMs } = values;
   const demand = peakDemand(plan, values.latency, { requests, thinkMs });
   const assumptions = assumptionsOf(plan, { requests, thinkMs });
+  const isScript = plan.script !== undefined;
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,
-    requestsPerCore: values["requests-per-core"],
+    requestsPerCore: values["requests-per-core"] ?? REQUESTS_PER_CORE[isScript ? "script" : "plan"],
     targetAddresses: values["target-addresses"],
     exchangeBytes: values["exchange-bytes"],
     nodeGbps: values["node-gbps"],
     ports: values.ports,
     conntrack: values.conntrack,
   };
-  const capacity = capacityFor(demand, machines, Math.max(requestsOf(plan).length, plan.scenarios.length));
+  const capacity = capacityFor(demand, machines, Math.max(requestsOf(plan).length, plan.scenarios.length), isScript);
   io.stdout.write(
     values.json
       ? `${JSON.stringify({ demand, ...capacity, assumptions })}\n`

@@ -160,7 +160,9 @@ it("plan-capacity says what it assumes about a script, and takes the real figure
   };
   assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
   const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
-  assert.match(told, /at peak: 20 requests.*own CPU time and memory are not included/s);
+  assert.match(told, /at peak: 20 requests.*those of a simple recorded script/s);
+  assert.match(told, /memory limit 1,024 MiB.*load threads +6\.7 +180,000/s);
+  assert.match(await estimate("--requests-per-core", "100"), /load threads +33 +1,500/);
   assert.doesNotMatch(told, /is taken to/);
 });
 
@@ -257,7 +259,7 @@ describe("loadswarm plan-capacity", () => {
     assert.equal(code, 0);
     assert.match(out, /200 agents of 15 load threads, on nodes of 16 cores/);
     assert.match(out, /each {2}30,000 requests\/s, 600 connections, 240 Mbit\/s/);
-    assert.match(out, /first limit reached: requests per second of the load threads, at 5 times this rate/);
+    assert.match(out, /first limit reached: requests per second of the load threads, at 7\.5 times this rate/);
   });
 
   it("exits with 111 and names the limits when it does not fit", async () => {
