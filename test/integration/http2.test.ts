@@ -11,7 +11,8 @@ import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
 
 const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
-const RATE = 150;
+/** One scenario makes a TLS handshake for each request, so a higher rate would fill a slow core. */
+const RATE = 50;
 const SECONDS = 4;
 /** The limit is so low that nginx closes connections many times while requests are in flight. */
 const REQUESTS_PER_CONNECTION = 20;

@@ -30,7 +30,8 @@ it("waiting and receiving match the target's delays, only new connections take c
   const { requests, duration, waiting } = last.totals.steps[0]!;
   const phases = named(last.totals.scenarios[0]!.phases);
   for (const sketch of [waiting, ...Object.values(phases)]) assert.equal(sketchCount(sketch), requests);
-  assert.ok(waiting.min >= 40 - EARLY_MS, String(waiting.min));
+  // The target's delay can begin before the write has returned, and that part of it counts as sending.
+  assert.ok(waiting.min + phases.sending.max >= 40 - EARLY_MS, String(waiting.min));
   assert.ok(phases.receiving.min >= 60 - EARLY_MS - (waiting.max - 40), String(phases.receiving.min));
   assert.equal(phases.tls_handshaking.max, 0);
   const connected = requests - (phases.connecting.count[0] ?? 0);
