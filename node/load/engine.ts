@@ -9,7 +9,7 @@ import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { compileFlows } from "./flow/flow.ts";
-import { PROTOS_LEAD_MS } from "./limits.ts";
+import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
 import { libraryLeadMs } from "./protocols/broker/lead.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
@@ -87,13 +87,14 @@ export class LoadEngine {
   }
 
   /**
-   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Most plans
-   * need no lead time.
+   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. A plan
+   * with only VUs needs no lead time, because they drop nothing if they start late.
    */
   leadMs(plan: Plan): number {
     if (plan.script !== undefined) return 0;
     const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
-    return Math.max(protosLeadMs, libraryLeadMs(plan), warmupLeadMs(plan, this.#options.workers));
+    const arrivalsLeadMs = plan.scenarios.some(({ executor }) => "curve" in executor) ? ARRIVALS_LEAD_MS : 0;
+    return Math.max(arrivalsLeadMs, protosLeadMs, libraryLeadMs(plan), warmupLeadMs(plan, this.#options.workers));
   }
 
   /** Starts a run, or updates the shares, rate and end of a run that is already known. */

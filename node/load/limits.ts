@@ -85,6 +85,12 @@ export const MAX_RESPONSE_BYTES = 1024 * 1024 * 1024;
 export const PROTOS_LEAD_MS = 300;
 
 /**
+ * A run takes about 45 ms from its decision to its first request, and 100 ms with a cold compile cache. With less lead
+ * time than that, its first arrivals are late or dropped.
+ */
+export const ARRIVALS_LEAD_MS = 120;
+
+/**
  * An unreserved tag value, such as a failure's reason or a rendered variable, is cut to this many characters. A larger
  * value enlarges reports, and a smaller one sums more values that begin alike. Reserved values are as long as the plan
  * makes them, within MAX_KEY_TEXT_LENGTH.
