@@ -4,11 +4,12 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { globSync } from "node:fs";
-import { constants, setPriority } from "node:os";
-import { resolve } from "node:path";
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { constants, setPriority, tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { PRIVATE_FOLDERS } from "./support/cli.ts";
+import type { Failure } from "./support/failure-reporter.ts";
 
 /** `npm run hostile` runs these, because they take too long. */
 const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
@@ -23,24 +24,71 @@ const ALONE = [
   "test/load/{engine,lease,stall}.test.ts",
 ];
 
+/**
+ * `node --test` runs files in the order of their names, so the long files at the end would leave a core idle. They run
+ * beside a group of short files that takes about as long.
+ */
+const LONG = ["test/package/**", "test/script/oracle/**"];
+const BESIDE_LONG = ["test/{load,mesh}/**"];
+
+/**
+ * A shared machine can withhold the CPU for longer than a test with real timers allows, so a file of such tests gets a
+ * second attempt when nothing else runs. If more files than this fail, the machine is not a likely cause.
+ */
+const MAX_REPEATED_FILES = 4;
+
 const all = new Set(globSync("test/**/*.test.ts", { exclude: LEFT_OUT }).sort());
-const [pure, alone] = [PURE, ALONE].map((patterns) => all.intersection(new Set(globSync(patterns))));
+const rest = new Set(all);
+const [pure, alone, long, besideLong] = [PURE, ALONE, LONG, BESIDE_LONG].map((patterns) =>
+  globSync(patterns).filter((file) => rest.delete(file)),
+);
 // The compile cache saves each test process from stripping the types of the same modules again.
 const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve("node_modules/.cache/node") };
 
-function start(files: Set<string>, concurrency: number, stdout: "inherit" | "pipe") {
-  const args = ["--test", `--test-concurrency=${concurrency}`, ...process.argv.slice(2), ...[...files].sort()];
+const folder = mkdtempSync(join(tmpdir(), "loadswarm-test-failures-"));
+let starts = 0;
+
+function start(files: Iterable<string>, concurrency: number, stdout: "inherit" | "pipe") {
+  const list = join(folder, `${starts++}.jsonl`);
+  const args = [
+    "--test",
+    `--test-concurrency=${concurrency}`,
+    ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
+    ...["--test-reporter=./test/support/failure-reporter.ts", `--test-reporter-destination=${list}`],
+    ...process.argv.slice(2),
+    ...[...files].sort(),
+  ];
   const child = spawn(process.execPath, args, { stdio: ["ignore", stdout, "inherit"], env });
-  return { child, passed: once(child, "exit").then(([code]) => code === 0) };
+  return { child, failures: once(child, "exit").then(([code]) => (code === 0 ? [] : failuresIn(list))) };
+}
+
+function failuresIn(list: string): Failure[] {
+  const lines = existsSync(list) ? readFileSync(list, "utf8").split("\n").filter(Boolean) : [];
+  if (lines.length > 0) return lines.map((line) => JSON.parse(line));
+  return [{ file: "node --test", name: "the test runner", message: "It failed without naming a test." }];
+}
+
+function print(heading: string, failures: readonly Failure[]): void {
+  if (failures.length > 0) console.log(`\n${heading}`);
+  for (const { file, name, message } of failures) console.log(`- ${file}: ${name}\n${message.replace(/^/gm, "    ")}`);
 }
 
 const background = start(pure, 2, "pipe");
 setPriority(background.child.pid, constants.priority.PRIORITY_LOW);
 const backgroundOutput = text(background.child.stdout);
-const results = [
-  await start(alone, 1, "inherit").passed,
-  await start(all.difference(pure).difference(alone), 2, "inherit").passed,
-  await background.passed,
+const timed = [
+  ...(await start(alone, 1, "inherit").failures),
+  ...(await start(rest, 2, "inherit").failures),
+  ...(await Promise.all([long, besideLong].map((files) => start(files, 1, "inherit").failures))).flat(),
 ];
+const untimed = await background.failures;
 process.stdout.write(await backgroundOutput);
-process.exitCode = results.includes(false) ? 1 : 0;
+
+const failedFiles = new Set(timed.map(({ file }) => file));
+const isRepeated = failedFiles.size > 0 && failedFiles.size <= MAX_REPEATED_FILES && failedFiles.isSubsetOf(all);
+const failures = [...untimed, ...(isRepeated ? await start(failedFiles, 1, "inherit").failures : timed)];
+rmSync(folder, { recursive: true });
+// The lists come last because a CI system may keep only the end of the output.
+if (isRepeated) print("These tests failed in the first attempt, so their files were run again on their own:", timed);
+print("These tests failed:", failures);
+process.exitCode = failures.length > 0 ? 1 : 0;
