@@ -87,8 +87,9 @@ export class LoadEngine {
   }
 
   /**
-   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. A plan
-   * with only VUs needs no lead time, because they drop nothing if they start late.
+   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Arrivals need
+   * a lead time because they are dropped when they are late, and .proto files and client libraries because they take
+   * time to load.
    */
   leadMs(plan: Plan): number {
     if (plan.script !== undefined) return 0;

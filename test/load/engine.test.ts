@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../node/common/errors.ts";
+import { ARRIVALS_LEAD_MS } from "../../node/load/limits.ts";
+import { WARMUP_LEAD_MS } from "../../node/load/threads/warmup/warmup-plan.ts";
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
@@ -32,6 +34,17 @@ function assertBalanced(snapshots: readonly Snapshot[]): void {
 function assertUnique(numbers: readonly number[]): void {
   assert.equal(new Set(numbers).size, numbers.length, "an arrival was started twice");
 }
+
+test("asks for a lead time for arrivals, for a longer one at a high rate, and for none for VUs", async () => {
+  await using harness = startEngine();
+  const leadOf = (executor) => harness.engine.leadMs(planOf("http://127.0.0.1", scenario(executor, [COUNTED])));
+  const vus = { kind: "per-vu-iterations", vus: 1, iterations: 1, maxDurationMs: 1000 };
+  assert.deepEqual([vus, rate(10, 10, 1000), rate(20_000, 20_000, 1000)].map(leadOf), [
+    0,
+    ARRIVALS_LEAD_MS,
+    WARMUP_LEAD_MS,
+  ]);
+});
 
 // These tests spend most of their time waiting, so they run concurrently.
 suite("load engine", { concurrency: 3 }, () => {

@@ -2,6 +2,7 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
+import { REQUESTS_PER_CORE } from "../capacity/requests-per-core.ts";
 import { AGENT } from "./agent-options.ts";
 import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
@@ -278,7 +279,7 @@ export const COMMAND_SPECS = {
         default: null,
         min: 1,
         value: "R",
-        help: "requests per second of one load thread on your machines (default: 15000, or 12000 for a script)",
+        help: `requests per second of one load thread on your machines (default: ${REQUESTS_PER_CORE.plan}, or ${REQUESTS_PER_CORE.script} for a script)`,
       },
       {
         name: "target-addresses",

@@ -49,9 +49,6 @@ export interface Capacity {
   readonly limits: readonly Limit[];
 }
 
-/** One load thread is taken to send this many requests per second. docs/sizing.md derives both from the benchmarks. */
-export const REQUESTS_PER_CORE = { plan: 15_000, script: 12_000 } as const;
-
 /** This many cores per node are reserved for the kubelet, the system and the agent's main thread. */
 const RESERVED_CORES = 1;
 /** The estimate uses at most this fraction of any limit, because shares are uneven while agents join and leave. */

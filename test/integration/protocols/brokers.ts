@@ -2,12 +2,9 @@
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { runCli } from "../../cli/fake-io.ts";
 import { startTarget } from "../../load/support.ts";
 import { type BrokerProcess, LOGIN } from "../../support/servers/broker-process.ts";
-
-const FREEZE_MS = 100;
 
 export const WRONG_LOGIN = { ...LOGIN, password: "wrong" };
 export const LOGIN_FLAGS = ["--username", LOGIN.username, "--password", LOGIN.password];
@@ -105,12 +102,10 @@ export function assertDelivered(summary, received: number): void {
  * over HTTP, so that the order is certain.
  */
 export async function assertFaults(broker, step: object, settings: object, { restarts = false } = {}) {
-  // A signal stops the threads of a broker one by one, so on a busy machine it could still answer the next message.
-  const freeze = () => (broker.freeze(), sleep(FREEZE_MS));
   const actions = {
-    "/freeze": freeze,
+    "/freeze": () => broker.freeze(),
     "/thaw": () => broker.thaw(),
-    "/kill-soon": async () => (await freeze(), void setTimeout(() => broker.kill(), 500)),
+    "/kill-soon": async () => (await broker.freeze(), void setTimeout(() => broker.kill(), 500)),
     "/restart": () => broker.restart(),
   };
   await using control = await startTarget(async ({ url }, response) => (await actions[url](), response.end()));

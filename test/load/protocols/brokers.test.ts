@@ -73,7 +73,7 @@ it("stops taking unacknowledged messages when the server stops reading", skipIf(
   const send = senderOf(t, "nats");
   const message = { ...MESSAGES.nats, awaitsReply: false, settings: { ack: "none" }, sizeBytes: 1_000_000 };
   assert.equal(await send(nats.url, { message }), null);
-  nats.freeze();
+  await nats.freeze();
   let error = null;
   for (let i = 0; i < 100 && error === null; i++) error = await send(nats.url, { message, timeoutMs: 300 });
   assert.equal(error, "timeout: timed out sending the request");

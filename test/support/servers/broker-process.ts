@@ -2,8 +2,9 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { CERTIFICATE, KEY } from "../../load/certificate.ts";
 import { temporaryFolder } from "../cli.ts";
 
@@ -46,8 +47,13 @@ export class BrokerProcess {
   }
 
   /** A frozen broker still has its ports open, but reads nothing and never replies. */
-  freeze(): void {
+  async freeze(): Promise<void> {
     this.#child!.kill("SIGSTOP");
+    // A signal stops the threads one by one, so on a busy machine one of them could still answer the next message.
+    const tasks = `/proc/${this.#child!.pid}/task`;
+    const isStopped = (task: string) => /\) T /.test(readFileSync(join(tasks, task, "stat"), "utf8"));
+    do await sleep(10);
+    while (existsSync(tasks) && !readdirSync(tasks).every(isStopped));
   }
 
   thaw(): void {

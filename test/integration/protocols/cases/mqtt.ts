@@ -152,7 +152,7 @@ export default (swarm: Swarm) => {
 
   it("times out on a broker that never replies", { skip }, async () => {
     await using broker = await MosquittoServer.start();
-    broker.freeze();
+    await broker.freeze();
     const scenarios = { s: times(2, 2, [{ publish: "open/a", timeout: "1s" }]) };
     const summary = await swarm.run({ name: "mqtt-silent", target: broker.url, scenarios });
     assert.deepEqual(

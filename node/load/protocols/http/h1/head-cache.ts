@@ -24,11 +24,12 @@ const MAX_CACHED_BYTES = 1024;
 const MAX_MISSES = 32;
 /** A double holds this many digits exactly. A head with a longer length is parsed. */
 const MAX_LENGTH_DIGITS = 15;
-const USUALLY_ABSENT = /content-encoding|set-cookie/i;
+const USUALLY_ABSENT = ["content-encoding", "set-cookie"];
+const HAS_USUALLY_ABSENT = new RegExp(USUALLY_ABSENT.join("|"), "i");
 
 /** Returns true for a header that is looked for in every response, and that a plain head does not have. */
 export function isUsuallyAbsent(name: string): boolean {
-  return name === "content-encoding" || name === "set-cookie";
+  return USUALLY_ABSENT.includes(name);
 }
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
@@ -67,14 +68,14 @@ export class HeadCache implements HeadFacts {
   #isPlain: boolean | null = null;
   #isIdentical = false;
 
-  /** The head of the latest hit as Latin-1, or null if its length is not the cached one. */
+  /** The head of the latest hit as Latin-1, or null if its `content-length` differs from the cached one. */
   get text(): string | null {
     return this.#isIdentical ? this.#cachedText() : null;
   }
 
   /** True if the cached head has no header for which `isUsuallyAbsent` holds. */
   get isPlain(): boolean {
-    return (this.#isPlain ??= !USUALLY_ABSENT.test(this.#cachedText()));
+    return (this.#isPlain ??= !HAS_USUALLY_ABSENT.test(this.#cachedText()));
   }
 
   /**
