@@ -53,8 +53,10 @@ function start(files: Iterable<string>, concurrency: number, stdout: "inherit" |
   const args = [
     "--test",
     `--test-concurrency=${concurrency}`,
-    ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
-    ...["--test-reporter=./test/support/failure-reporter.ts", `--test-reporter-destination=${list}`],
+    "--test-reporter=spec",
+    "--test-reporter-destination=stdout",
+    "--test-reporter=./test/support/failure-reporter.ts",
+    `--test-reporter-destination=${list}`,
     ...process.argv.slice(2),
     ...[...files].sort(),
   ];
