@@ -2,7 +2,6 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
-import { REQUESTS_PER_CORE } from "../capacity/requests-per-core.ts";
 import { AGENT } from "./agent-options.ts";
 import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
@@ -20,6 +19,7 @@ import {
 } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
+import { REQUESTS_PER_CORE } from "./requests-per-core.ts";
 import { SCRIPT_OPTIONS } from "./script-options.ts";
 import { DRY_RUN, ENV, INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE, URL_LOAD } from "./source-options.ts";
 

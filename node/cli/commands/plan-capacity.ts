@@ -5,10 +5,10 @@ import { printable } from "../../common/printable.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
+import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
 import { assumptionsOf } from "../capacity/iteration.ts";
-import { REQUESTS_PER_CORE } from "../capacity/requests-per-core.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/source.ts";
 
