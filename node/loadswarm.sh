@@ -3,6 +3,7 @@
 root=$(dirname "$(dirname "$(readlink -f "$0")")")
 node=$root/node_modules/.bin/node
 [ -x "$node" ] || { echo "loadswarm: not set up yet; run this once: npm --prefix $root run setup" >&2; exit 1; }
-# node/cli/heap.ts explains the malloc setting.
+# node/cli/heap.ts explains the malloc setting, and why agents have a compile cache of their own.
 export MALLOC_MMAP_THRESHOLD_=32768 NODE_COMPILE_CACHE="$root/node_modules/.cache/node"
+[ "$1" != agent ] || NODE_COMPILE_CACHE=$NODE_COMPILE_CACHE/agent
 exec "$node" "$root/node/main.ts" "$@"

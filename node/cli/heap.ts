@@ -25,3 +25,11 @@ export function boundHeap(): void {
  * CPU-second are unchanged.
  */
 export const MALLOC = { MALLOC_MMAP_THRESHOLD_: "32768" } as const;
+
+/**
+ * Returns the variable that gives an agent a compile cache of its own. V8 rejects code that was cached under other flags
+ * than those of `boundHeap`, so agents and the other commands would keep replacing each other's entries in a shared one.
+ */
+export function agentCompileCache(shared: string | undefined): { readonly NODE_COMPILE_CACHE?: string } {
+  return shared ? { NODE_COMPILE_CACHE: `${shared}/agent` } : {};
+}

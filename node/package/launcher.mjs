@@ -11,6 +11,8 @@ import { program } from "./program.mjs";
 const args = process.argv.slice(2);
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
+  // node/cli/heap.ts explains why agents have a compile cache of their own.
+  if (args[0] === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
   // An agent needs a new process, because malloc has already read its settings in this one.
   const canReplace = process.platform !== "win32" && process.execve !== undefined && process.send === undefined;
   if (node === process.execPath && !(args[0] === "agent" && canReplace)) {

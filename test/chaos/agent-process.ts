@@ -11,7 +11,7 @@ import { sameTime } from "../support/dilation.ts";
 import type { Host, Netns } from "../support/netns.ts";
 
 const MAIN = new URL("../../node/main.ts", import.meta.url).pathname;
-const COMPILE_CACHE = new URL("../../node_modules/.cache/node", import.meta.url).pathname;
+const COMPILE_CACHE = new URL("../../node_modules/.cache/node/agent", import.meta.url).pathname;
 const MESH_PORT = 7400;
 export const API_PORT = 7480;
 /** The startup timeout is generous, because twenty agents that start at once on two cores take ten seconds. */

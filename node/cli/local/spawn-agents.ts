@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { LoadswarmError } from "../../common/errors.ts";
 import { call, fetchMembers } from "../client/client.ts";
-import { MALLOC } from "../heap.ts";
+import { agentCompileCache, MALLOC } from "../heap.ts";
 
 const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
 /** A child process has this long to print its ready line. */
@@ -109,7 +109,7 @@ export class AgentProcesses {
     // cleanly. The IPC channel carries no data. It closes when the parent dies for any reason, and the child then
     // leaves.
     const child = spawn(process.execPath, [MAIN, ...args], {
-      env: { ...MALLOC, ...env },
+      env: { ...MALLOC, ...env, ...agentCompileCache(env["NODE_COMPILE_CACHE"]) },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       detached: true,
     });
