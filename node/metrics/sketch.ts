@@ -52,14 +52,14 @@ const halves = new Uint32Array(float.buffer);
 const HIGH = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1 ? 1 : 0;
 
 /** Maps each cell to the bucket of its lowest value. One comparison in `bucketOf` handles the rest of the cell. */
-const CELLS = Uint16Array.from({ length: OCTAVES << CELL_BITS }, (_, cell) => {
+const CELLS = new Uint16Array(OCTAVES << CELL_BITS);
+for (let cell = 0, bucket = 0; cell < CELLS.length; cell++) {
   const octave = cell >> CELL_BITS;
   const fraction = (cell & ((1 << CELL_BITS) - 1)) / (1 << CELL_BITS);
   const lowest = 2 ** (LOWEST_EXPONENT + octave) * (1 + fraction);
-  let bucket = Math.max(0, octave * PER_OCTAVE - 1);
   while (BOUNDS[bucket]! < lowest) bucket++;
-  return bucket;
-});
+  CELLS[cell] = bucket;
+}
 
 /**
  * Returns the bucket for a value in milliseconds. Out-of-range values go into the end buckets, and NaN into the first.

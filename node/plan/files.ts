@@ -1,7 +1,7 @@
 // Lists the files that a plan refers to, which the publishing command must read and name under `files`.
 
 import type { Path } from "./syntax/diagnostics.ts";
-import { isMap } from "./syntax/schema-kit.ts";
+import { isMap } from "./syntax/is-map.ts";
 import { writtenSteps } from "./syntax/step-tree.ts";
 
 type Values = Readonly<Record<string, unknown>>;

@@ -10,7 +10,7 @@ import { retarget } from "./normalise/retarget.ts";
 import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts";
 import { canonical } from "./syntax/canonical.ts";
 import { type Path, type Position, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
-import { isMap } from "./syntax/schema-kit.ts";
+import { isMap } from "./syntax/is-map.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
 import type { Diagnostic, Plan } from "./types.ts";

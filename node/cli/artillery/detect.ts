@@ -1,6 +1,6 @@
 // Tells an Artillery file from a plan, without loading the converter.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 
 /** Most plans do not match, and so are not parsed twice. */

@@ -2,7 +2,7 @@
 
 import { LIMITS } from "../../plan/defaults.ts";
 import { METHODS } from "../../plan/protocols/http.ts";
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { capturedNames } from "./captures.ts";
 import type { FlowContext } from "./context.ts";
 import type { Place } from "./notes.ts";

@@ -1,7 +1,7 @@
 // Converts a merged Artillery file to a plan.
 
 import { basename, extname } from "node:path";
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { filled, plainName } from "../convert/plan-text.ts";
 import type { Findings, FlowContext, Settings } from "./context.ts";
 import { type Bound, boundsOf, endpointOf, thresholdsOf } from "./ensure.ts";

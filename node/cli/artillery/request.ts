@@ -1,7 +1,7 @@
 // Converts one request of an Artillery flow to the steps of a plan.
 
 import { extname } from "node:path";
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { isTransportHeader, mediaTypeOf } from "../convert/http.ts";
 import { filled } from "../convert/plan-text.ts";
 import { capturesOf } from "./captures.ts";

@@ -4,7 +4,7 @@ import { dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { type Path, type Position, toDiagnostics } from "../../plan/syntax/diagnostics.ts";
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { type Source, isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
 import type { ArtilleryFlags } from "../args/artillery-options.ts";
 import { PlanError } from "../plan-error.ts";

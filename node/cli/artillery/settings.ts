@@ -1,6 +1,6 @@
 // Reads the parts of an Artillery file's `config` that apply to all of its requests.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import type { Section, Settings } from "./context.ts";
 import type { Place } from "./notes.ts";
 import { convertedHeaders } from "./request.ts";

@@ -1,6 +1,6 @@
 // Converts Artillery's templates to those of a plan. Artillery escapes nothing, and a lone variable keeps its type.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { literal } from "../convert/plan-text.ts";
 import type { Place } from "./notes.ts";
 import type { Scope, Value } from "./scope.ts";

@@ -1,6 +1,6 @@
 // Parses lists, numbers and durations in the forms that Artillery files allow.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 
 export type Values = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
 // Converts the steps of Artillery's ws engine. A user opens one connection at its start, and closes it at its end.
 
-import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { isMap } from "../../plan/syntax/is-map.ts";
 import { filled } from "../convert/plan-text.ts";
 import { capturesOf } from "./captures.ts";
 import type { FlowContext } from "./context.ts";

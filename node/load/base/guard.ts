@@ -52,9 +52,15 @@ const NEVER_A_TARGET = "link-local and cloud metadata addresses are never target
 const NOT_ALLOWED = "the address is not allowed by --allow-target";
 const UNKNOWN_BEHIND_PROXY = "the host name does not resolve here, so --allow-target must list it for the proxy";
 
+/** The entries must be valid. They skip `isIP`, whose pattern for IPv6 takes each thread 20 ms to compile. */
 function blockListOf(entries: readonly string[]): BlockList {
   const list = new BlockList();
-  for (const entry of entries) addEntry(list, entry);
+  for (const entry of entries) {
+    const [address = "", bits] = entry.split("/");
+    const family = address.includes(":") ? "ipv6" : "ipv4";
+    if (bits === undefined) list.addAddress(address, family);
+    else list.addSubnet(address, Number(bits), family);
+  }
   return list;
 }
 
@@ -121,8 +127,8 @@ export class TargetGuard {
 
   constructor(policy: GuardPolicy, resolve: Resolve = systemResolve) {
     const hosts = new Set<string>();
-    this.#allowed = new BlockList();
-    for (const entry of "allow" in policy ? policy.allow : LOOPBACK) {
+    this.#allowed = blockListOf("allow" in policy ? [] : LOOPBACK);
+    for (const entry of "allow" in policy ? policy.allow : []) {
       if (!addEntry(this.#allowed, entry)) hosts.add(hostKey(entry));
     }
     this.#hosts = hosts;

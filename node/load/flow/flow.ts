@@ -2,7 +2,6 @@
 
 import { createRequire } from "node:module";
 import { reservedValues } from "../../plan/requests.ts";
-import { Protos } from "../../plan/schema/protos.ts";
 import { valid } from "../../plan/syntax/read-result.ts";
 import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Plan, RequestStep, Scenario, Step, ThinkStep } from "../../plan/types.ts";
@@ -14,8 +13,9 @@ import type { Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
 import { Scope } from "./values/variables.ts";
 
-// Control steps and setup are loaded by the first plan that has them, so that a flat flow starts sooner.
+// Control steps, setup and protobuf are loaded by the first plan that has them, so that a flat flow starts sooner.
 const require = createRequire(import.meta.url);
+const protosModule = (): typeof import("../../plan/schema/protos.ts") => require("../../plan/schema/protos.ts");
 
 export interface Flow extends Program<CompiledRequest> {
   readonly scenario: Scenario;
@@ -35,7 +35,7 @@ export interface Flow extends Program<CompiledRequest> {
  * is not sent. Throws PLAN_INVALID for an invalid template.
  */
 export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenarios = plan.scenarios): Flow[] {
-  const protos = plan.protos === undefined ? null : valid(Protos.read(plan.protos));
+  const protos = plan.protos === undefined ? null : valid(protosModule().Protos.read(plan.protos));
   const origins = httpOriginsOf(plan.targets);
   const [base] = origins;
   const reserved = reservedValues(plan);

@@ -5,6 +5,7 @@ import { readIdentifier } from "../schema/expect.ts";
 import { expression } from "../schema/matcher.ts";
 import { readTemplate, readTemplatesWithin } from "../schema/step.ts";
 import { readTagValue } from "../schema/tags.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
@@ -12,7 +13,6 @@ import {
   choice,
   dictionary,
   integer,
-  isMap,
   leaf,
   list,
   oneOf,

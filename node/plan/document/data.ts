@@ -2,12 +2,12 @@
 
 import { LIMITS } from "../defaults.ts";
 import { readIdentifier } from "../schema/expect.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
   integer,
-  isMap,
   leaf,
   list,
   oneOf,

@@ -7,7 +7,8 @@ import { HTTP } from "../schema/http.ts";
 import { AUTH, QUERY } from "../schema/parameters.ts";
 import { COMMON_KEYS, headers } from "../schema/step.ts";
 import type { Problem } from "../syntax/diagnostics.ts";
-import { type Schema, choice, isMap, list, optional, recursive, struct } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
+import { type Schema, choice, list, optional, recursive, struct } from "../syntax/schema-kit.ts";
 import { CONTROL_KEYS, controlKeyOf, flowsOfDocument, writtenStepsIn } from "../syntax/step-tree.ts";
 import { nearest } from "../syntax/suggest.ts";
 

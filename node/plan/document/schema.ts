@@ -9,13 +9,13 @@ import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
+import { isMap } from "../syntax/is-map.ts";
 import {
   type Schema,
   choice,
   dictionary,
   flag,
   integer,
-  isMap,
   leaf,
   list,
   optional,

@@ -3,7 +3,7 @@
 
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
 
 type Values = Record<string, unknown>;

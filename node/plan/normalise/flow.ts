@@ -7,7 +7,7 @@ import { PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
 import type { Tags } from "../requests.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { controlKeyOf, definedBy, definedIn } from "../syntax/step-tree.ts";
 import { stringsIn } from "../syntax/template.ts";
 import { ms } from "../syntax/units.ts";

@@ -4,7 +4,7 @@ import { type PlacedTemplate, type StepContext, type Written, templatesOfSetting
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { definedIn } from "../syntax/step-tree.ts";
 import type { HttpSettings, Plan, Scenario, Step } from "../types.ts";
 import { normaliseFlow } from "./flow.ts";

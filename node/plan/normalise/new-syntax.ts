@@ -1,8 +1,9 @@
 // Finds the syntax in the flows and tables of a valid document that the first release does not know.
 
 import type { Written } from "../protocols/protocol.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { parseJsonPath } from "../syntax/json-path.ts";
-import { isMap, present } from "../syntax/schema-kit.ts";
+import { present } from "../syntax/schema-kit.ts";
 import { CONTROL_KEYS, writtenSteps } from "../syntax/step-tree.ts";
 
 const OF_STEP = [

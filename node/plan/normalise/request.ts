@@ -4,7 +4,7 @@ import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { PlacedTemplate, ProtocolDefinition, StepContext, Written } from "../protocols/protocol.ts";
 import type { Tags } from "../requests.ts";
 import type { Path } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { ms } from "../syntax/units.ts";
 import type { Failure, RequestStep } from "../types.ts";
 import type { StepDefaults } from "./step-defaults.ts";

@@ -3,7 +3,7 @@
 import { DEFAULTS } from "../defaults.ts";
 import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import {
   type DeclaredMetrics,

@@ -4,7 +4,8 @@ import { LIMITS } from "../defaults.ts";
 import type { Written } from "../protocols/protocol.ts";
 import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap, present } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
+import { present } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { KnownVariables } from "./variables.ts";
 

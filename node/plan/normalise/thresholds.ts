@@ -3,8 +3,8 @@
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Tags } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
-import { isMap } from "../syntax/schema-kit.ts";
 import {
   type DeclaredMetrics,
   OBSERVED_METRICS,

@@ -1,6 +1,6 @@
 // Converts the tests with which a step picks the message or the event that it waits for.
 
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import type { RequestStep } from "../types.ts";
 import { checksOf, type ExpectOptions } from "./checks.ts";
 import type { PlacedTemplate, Written } from "./protocol.ts";

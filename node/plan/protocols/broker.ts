@@ -1,9 +1,10 @@
 // Builds the definition of a broker's protocol from what sets it apart: its keys, topics and acknowledgement levels.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { LEDGER_METRICS, STAMP_BYTES, STAMP_MARKER } from "../syntax/ledger.ts";
 import { shown } from "../syntax/read-result.ts";
-import { type Schema, isMap } from "../syntax/schema-kit.ts";
+import { type Schema } from "../syntax/schema-kit.ts";
 import type { Schemes } from "../syntax/url.ts";
 import type { MessageSettings, MessageStep, Protocol, RequestStep } from "../types.ts";
 import { capturesOf, checksOf } from "./checks.ts";

@@ -1,7 +1,7 @@
 // Converts the `expect` and `capture` keys of a step into its checks and captures.
 
+import { isMap } from "../syntax/is-map.ts";
 import { parseJsonPath } from "../syntax/json-path.ts";
-import { isMap } from "../syntax/schema-kit.ts";
 import { MASK, isCredentialName, maskText, maskValue } from "../syntax/secrets.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import type { Capture, Check, Matcher, Scalar, Source } from "../types.ts";

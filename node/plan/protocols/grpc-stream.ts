@@ -3,7 +3,8 @@
 import { positiveDuration } from "../schema/expect.ts";
 import type { Rpc } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { choice, flag, integer, isMap, optional, struct } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
+import { choice, flag, integer, optional, struct } from "../syntax/schema-kit.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 
 const MAX_COUNT = 1_000_000_000;

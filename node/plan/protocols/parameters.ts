@@ -1,7 +1,7 @@
 // Converts the query parameters, form fields, credentials and cookies of a request into templates.
 
+import { isMap } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
-import { isMap } from "../syntax/schema-kit.ts";
 import { mapLiterals, parseTemplate, textOf } from "../syntax/template.ts";
 import type { RequestStep } from "../types.ts";
 import type { Written } from "./protocol.ts";

@@ -1,6 +1,6 @@
 // Converts the keys of a step that describe bytes into its payload.
 
-import { isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
 import type { Bytes, Part, Payload } from "../types.ts";
 import type { Written } from "./protocol.ts";
 

@@ -2,7 +2,8 @@
 
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { type Schema, isMap } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
+import { type Schema } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { MetricName } from "../syntax/thresholds.ts";
 import type { Schemes } from "../syntax/url.ts";

@@ -4,8 +4,9 @@
 import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { parseExpression, referencesOf } from "../syntax/expression.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
-import { isMap, readScalar } from "../syntax/schema-kit.ts";
+import { readScalar } from "../syntax/schema-kit.ts";
 import { definedBy, expressionsOf, writtenSteps } from "../syntax/step-tree.ts";
 import { BUILTINS, parseTemplate, referencesIn, stringsIn, takeName, variableName } from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";

@@ -3,8 +3,8 @@
 // protobufjs generates code from them.
 
 import { LIMITS } from "../defaults.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { isMap } from "../syntax/schema-kit.ts";
 
 /** Matches a protobuf identifier. `__proto__` is excluded, because every JavaScript object has that property. */
 const NAME = /^(?!__proto__$)[A-Za-z_]\w{0,199}$/;

@@ -1,10 +1,10 @@
 // Defines the schema of checks (`expect`), and the value types that the steps of all protocols share.
 
+import { isMap } from "../syntax/is-map.ts";
 import {
   type Schema,
   choice,
   dictionary,
-  isMap,
   leaf,
   list,
   optional,

@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import { LIMITS } from "../defaults.ts";
 import { parseExpression } from "../syntax/expression.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { compileJsonPath, parseJsonPath } from "../syntax/json-path.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
@@ -10,7 +11,6 @@ import {
   choice,
   flag,
   integer,
-  isMap,
   leaf,
   list,
   oneOf,

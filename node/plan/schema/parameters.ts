@@ -1,12 +1,12 @@
 // Defines the schema of the query parameters, credentials and cookies of a request.
 
 import { LIMITS } from "../defaults.ts";
+import { isMap } from "../syntax/is-map.ts";
 import {
   choice,
   dictionary,
   exactlyOne,
   flag,
-  isMap,
   leaf,
   list,
   oneOf,

@@ -2,13 +2,13 @@
 
 import { LIMITS } from "../defaults.ts";
 import { decodeBytes } from "../syntax/bytes.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
   dictionary,
   exactlyOne,
-  isMap,
   leaf,
   list,
   optional,

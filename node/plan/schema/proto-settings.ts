@@ -1,7 +1,8 @@
 // Defines the plan's `protos` key, which names .proto files, asks for server reflection, or holds the embedded types.
 
 import { LIMITS } from "../defaults.ts";
-import { choice, flag, isMap, leaf, list, optional, readText, struct } from "../syntax/schema-kit.ts";
+import { isMap } from "../syntax/is-map.ts";
+import { choice, flag, leaf, list, optional, readText, struct } from "../syntax/schema-kit.ts";
 import { readDescriptor } from "./descriptor.ts";
 
 const PATH = { type: "string", minLength: 1 };

@@ -2,8 +2,8 @@
 
 import { createRequire } from "node:module";
 import type { Method, NamespaceBase, Root } from "protobufjs";
+import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
-import { isMap } from "../syntax/schema-kit.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import type { Descriptor } from "../types.ts";

@@ -2,8 +2,9 @@
 // editors leaves them out.
 
 import { LIMITS } from "../defaults.ts";
+import { isMap } from "../syntax/is-map.ts";
 import { bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, dictionary, isMap, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
+import { type Schema, dictionary, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
 import { METRIC_NAME } from "../syntax/thresholds.ts";
 import { positiveDuration } from "./expect.ts";
 

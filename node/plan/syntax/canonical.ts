@@ -1,7 +1,7 @@
 // Builds the canonical form of a plan, which is the same for all equivalent ways of writing it. The hash of the
 // canonical document identifies the plan.
 
-import { isMap } from "./schema-kit.ts";
+import { isMap } from "./is-map.ts";
 import { NESTED_FLOWS } from "./step-tree.ts";
 
 /**

@@ -2,6 +2,7 @@
 // plan.
 
 import * as v from "valibot";
+import { isMap } from "./is-map.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 
 export type Schema = v.GenericSchema<unknown, unknown>;
@@ -102,10 +103,6 @@ export function choice(
 /** Defines a key that may be left out. An empty value (null) is still an error, because it is never intended. */
 export function optional(schema: Schema): Schema {
   return v.optional(schema) as Schema;
-}
-
-export function isMap(input: unknown): input is Record<string, unknown> {
-  return typeof input === "object" && input !== null && !Array.isArray(input);
 }
 
 /** Returns those of `keys` that the map contains. */

@@ -1,7 +1,7 @@
 // Walks the steps of a document as they are written, including nested ones. The document need not be valid.
 
 import type { Path } from "./diagnostics.ts";
-import { isMap } from "./schema-kit.ts";
+import { isMap } from "./is-map.ts";
 
 type Values = Record<string, unknown>;
 
