@@ -13,6 +13,7 @@ import { MAX_IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.t
 import type { Iteration } from "../session/runner.ts";
 import { type ArrivalSink, Pacer } from "./pacer.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
+import { VuBacklog } from "./vu-backlog.ts";
 import { VuNumbers } from "./vu-numbers.ts";
 import { VuRoundRobin } from "./vu-round-robin.ts";
 
@@ -33,6 +34,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   /** This worker's part of the scenario's maxVUs. */
   #slots = Number.POSITIVE_INFINITY;
   readonly #vus: VuNumbers | VuRoundRobin;
+  readonly #backlog: VuBacklog;
   /** The swarm time at which the stripe changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   #nowMs = 0;
@@ -42,7 +44,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #ended = (iteration: Iteration, endMs: number): void => {
     this.#vus.release(iteration.vu);
     const { arena, scenario, clock, gate } = this.#options;
-    if (clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
+    if (!this.#backlog.isEmpty || clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
   constructor(options: ArrivalRateLoadOptions) {
@@ -52,6 +54,13 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     // Without `connections`, a VU is only a slot for an iteration, so it loses nothing by moving.
     const onGone = (vus: readonly number[]) => options.inFlight.release(vus, connections !== undefined);
     this.#vus = connections === undefined ? new VuNumbers(onGone) : new VuRoundRobin(connections, onGone);
+    this.#backlog = new VuBacklog(executor, {
+      slots: () => this.#slots,
+      hasVuFor: (k) =>
+        this.#vus instanceof VuRoundRobin ? this.#vus.isFreeFor(k) : options.inFlight.size < this.#slots,
+      start: (k, atMs) => this.#begin(k, atMs),
+      drop: (reason, atMs) => this.drop(reason, atMs),
+    });
     this.#segments = segments;
     this.#endMs = span.endMs;
     const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new RoundRobinWalk(stripe, connections);
@@ -63,6 +72,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   turn(nowMs: number, limit: number, lease: Lease): boolean {
     this.#nowMs = nowMs;
     this.#followLease(lease);
+    // The backlog goes first, so that the arrivals keep their order.
+    if (this.#backlog.turn(nowMs, limit)) return true;
     const more = nowMs <= lease.untilMs && this.#pacer.turn(nowMs, limit, this);
     // Connections are released only once nothing is due, because arrivals from before the stripe change still need
     // them.
@@ -71,6 +82,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   nextAtMs(): number {
+    if (!this.#backlog.isEmpty) return this.#nowMs;
     // A turn is also needed at a stripe change with no arrivals left, to close connections that move to another worker.
     return Math.min(
       this.#pacer.nextAtMs(),
@@ -79,12 +91,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   isOver(nowMs: number): boolean {
+    if (!this.#backlog.isEmpty) return false;
     return nowMs >= this.#endMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
   }
 
   retarget({ factors, segments, endAtMs }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
     this.#followLease(lease);
+    if (endAtMs < this.#endMs && endAtMs <= nowMs) this.#backlog.stop();
     this.#endMs = endAtMs;
     this.#pacer.end(endAtMs, nowMs, this);
     this.#pacer.retarget(segments, nowMs, this, curveOf(scaled(this.#options.executor, factors)));
@@ -101,18 +115,24 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   start(k: number, atMs: number): void {
-    const { inFlight, worker, clock, gate } = this.#options;
-    // The clock is read for each start, because the process may have been suspended in the middle of a batch.
-    const startMs = monotonicMs();
-    if (clock.swarmOf(startMs) - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
     // A lower rate that this agent learns of too late takes the numbers back, and with them the rows that were used.
     if (k <= this.#highestK && (this.#options.uniqueRows ?? null) !== null) return this.drop("late", atMs);
     this.#highestK = k;
+    this.#begin(k, atMs);
+  }
+
+  #begin(k: number, atMs: number): void {
+    const { inFlight, worker, clock, gate } = this.#options;
+    // The clock is read for each start, because the process may have been suspended in the middle of a batch.
+    const startMs = monotonicMs();
+    const nowMs = clock.swarmOf(startMs);
+    if (nowMs - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
     if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
-    if (inFlight.size >= this.#slots) return this.drop("max_vus", atMs);
+    if (inFlight.size >= this.#slots) return this.#backlog.add({ k, atMs }, nowMs);
     if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
     const vu = this.#vus.take(k);
-    if (vu === null) return this.drop("max_vus", atMs);
+    if (vu === null) return this.#backlog.add({ k, atMs }, nowMs);
+    this.#backlog.onStart(k, nowMs - atMs);
     inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
   }
 

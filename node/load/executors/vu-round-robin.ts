@@ -25,6 +25,10 @@ export class VuRoundRobin {
     if (gone.length > 0) this.#onGone(gone);
   }
 
+  isFreeFor(k: number): boolean {
+    return this.#busy[k % this.#users] === 0;
+  }
+
   /** Returns the VU that arrival `k` belongs to, or null if that VU is still busy with an earlier arrival. */
   take(k: number): number | null {
     const vu = k % this.#users;

@@ -75,7 +75,7 @@ function setUp(
       DROP_REASONS.map((reason, i) => [reason, dropped[i]!]).filter(([, count]) => count !== 0),
     );
   };
-  return { load, ks, vus, ends, gone, drops, arena, resumeAtMs: () => arena.resumeAtMs(0) - START };
+  return { load, inFlight, ks, vus, ends, gone, drops, arena, resumeAtMs: () => arena.resumeAtMs(0) - START };
 }
 
 for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
@@ -251,11 +251,12 @@ test("a rate change takes effect at its instant, and no arrival is repeated or s
 
 test("each connection runs only its own arrivals, and stays open for those that were due before a share change", () => {
   const executor = { ...(rate(1_000, 1_000, 1_000, 4) as ArrivalRateExecutor), connections: 4 };
-  const { load, vus, ends, gone, drops } = setUp(executor, { size: 99 });
-  load.turn(START + 3.5, 64, until(9_000));
+  let nowMs = START + 3.5;
+  const { load, vus, ends, gone, drops } = setUp(executor, { size: 99, nowMs: () => nowMs });
+  load.turn(nowMs, 64, until(9_000));
   assert.deepEqual(vus, [0, 1, 2, 3]);
   ends[2]!({ vu: 2 } as Iteration, START + 4);
-  load.turn(START + 7.5, 64, until(9_000));
+  load.turn((nowMs = START + 7.5), 64, until(9_000));
   assert.deepEqual([vus.slice(4), drops()], [[2], { max_vus: 3 }]);
   const half = cut([1, 1])[0]!;
   load.retarget(
@@ -272,7 +273,7 @@ test("each connection runs only its own arrivals, and stays open for those that 
     until(9_000),
   );
   for (const [i, vu] of vus.entries()) if (i !== 2) ends[i]!({ vu } as Iteration, START + 8);
-  load.turn(START + 12.5, 64, until(9_000));
+  load.turn((nowMs = START + 12.5), 64, until(9_000));
   const others = [0, 1, 2, 3].filter((vu) => !owns(half, vu));
   assert.equal(vus[5], 0, "the arrival was due before the share changed");
   assert.deepEqual(
@@ -280,3 +281,49 @@ test("each connection runs only its own arrivals, and stays open for those that 
     others.filter((vu) => vu !== 0),
   );
 });
+
+/** Runs 1,000 arrivals a second in a thread that takes a turn every `timerMs` and when woken, except during a stall. */
+function simulate(limit: object, responseMs: number, { timerMs = 5, stallMs = 0, stopMs = Infinity } = {}) {
+  let [nowMs, isWoken] = [START, false];
+  const gate = new Gate(
+    () => true,
+    () => (isWoken = true),
+  );
+  const { load, inFlight, ks, vus, ends, drops } = setUp({ ...dense, ...limit }, { gate, nowMs: () => nowMs });
+  const startsMs: number[] = [];
+  let ended = 0;
+  Object.defineProperty(inFlight, "size", { get: () => ks.length - ended });
+  for (let atMs = stallMs; !load.isOver(nowMs); atMs += 0.125) {
+    nowMs = START + atMs;
+    if (atMs === stopMs)
+      load.retarget({ factors: [], segments: WHOLE, assigned: ALL, endAtMs: nowMs }, nowMs, UNBOUNDED);
+    while (startsMs[ended] + responseMs <= atMs) ends[ended]({ vu: vus[ended++] }, nowMs);
+    if (isWoken || atMs % timerMs === 0) load.turn(nowMs, 64, UNBOUNDED);
+    isWoken = false;
+    while (startsMs.length < ks.length) startsMs.push(atMs);
+  }
+  return { ks, drops: drops(), lateMs: ks.map((k, i) => startsMs[i] - k) };
+}
+
+for (const key of ["connections", "maxVUs"]) {
+  test(`${key} that suffice for the target send all arrivals, although those start in batches`, () => {
+    for (const count of [1, 2, 3]) {
+      const { ks, drops } = simulate({ [key]: count }, 0.75 * count);
+      assert.deepEqual([ks.toSorted((a, b) => a - b), drops], [range(0, 1_000), {}]);
+    }
+  });
+
+  test(`${key} that do not suffice drop the rest as max_vus, and a stall leaves no lasting pacing error`, () => {
+    for (const responseMs of [3.125, 7.5, 80]) {
+      const { ks, drops, lateMs } = simulate({ [key]: 3 }, responseMs, { timerMs: 1, stallMs: 40 });
+      assert.deepEqual(drops, { max_vus: 1_000 - ks.length });
+      assert.ok(ks.length >= 1_400 / responseMs, `${ks.length} started`);
+      assert.ok(Math.max(...lateMs.slice(3)) < 1);
+    }
+  });
+
+  test(`a stop drops the arrivals that wait because of ${key}`, () => {
+    const { ks, drops } = simulate({ [key]: 1 }, 0.25, { stopMs: 5.125 });
+    assert.deepEqual([ks, drops], [[0, 1], { stopped: 4 }]);
+  });
+}
