@@ -245,7 +245,9 @@ export class Agent {
     checkPublishRequest(request, this.#operators, this.#clock.nowMs(), this.#startLeadMs);
     const unready = level === undefined ? [] : await (await this.support()).preparations.beforePublishing(request);
     if (unready.length > 0) return { ok: false, faults: unready };
-    // Copying the files has taken time, and the permit must still cover the whole run.
+    // A solo run starts at once, so its first arrivals would be late if the threads still had libraries to load.
+    if (this.#config.listen === null) await this.#engine.preloadFlows(parsed.plan);
+    // Copying and loading have taken time, and the permit must still cover the whole run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
     // Every permit names a separate run. Without an idempotency key, though, publishing a plan that is still active

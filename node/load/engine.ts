@@ -10,7 +10,6 @@ import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { compileFlows } from "./flow/flow.ts";
 import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
-import { libraryLeadMs } from "./protocols/broker/lead.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
@@ -81,6 +80,16 @@ export class LoadEngine {
       await this.#scriptEngine().prepare(run, plan, inputs);
   }
 
+  /**
+   * Resolves when every thread has loaded the code that the flows of a plan need. That takes between a millisecond and
+   * seconds, depending on the protocols and the compile cache, so no fixed lead time would do.
+   */
+  async preloadFlows(plan: Plan): Promise<void> {
+    if (plan.script !== undefined || this.#closing.signal.aborted) return;
+    // The run meets the same error, and reports it.
+    await this.#flows.preload("", plan, NO_INPUTS).catch(() => {});
+  }
+
   /** Frees what `prepareRun` has started, as soon as the run's load and phases have ended. */
   release(run: string): void {
     this.#scripts?.release(run);
@@ -88,14 +97,13 @@ export class LoadEngine {
 
   /**
    * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Arrivals need
-   * a lead time because they are dropped when they are late, and .proto files and client libraries because they take
-   * time to load.
+   * a lead time because they are dropped when they are late, and .proto files because they take time to read.
    */
   leadMs(plan: Plan): number {
     if (plan.script !== undefined) return 0;
     const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
     const arrivalsLeadMs = plan.scenarios.some(({ executor }) => "curve" in executor) ? ARRIVALS_LEAD_MS : 0;
-    return Math.max(arrivalsLeadMs, protosLeadMs, libraryLeadMs(plan), warmupLeadMs(plan, this.#options.workers));
+    return Math.max(arrivalsLeadMs, protosLeadMs, warmupLeadMs(plan, this.#options.workers));
   }
 
   /** Starts a run, or updates the shares, rate and end of a run that is already known. */

@@ -44,6 +44,8 @@ export function networkOf({ tls, proxy, hosts }: Settings, inputs: Inputs): Netw
       .getBuiltinModule("node:crypto")
       .hash("sha256", JSON.stringify([plain, ca, cert, key, httpProxy]));
     const pems = (ca ?? cert ?? key) === undefined ? null : (require("./pem.ts") as typeof import("./pem.ts"));
+    // The first connection would otherwise load this, and make the arrivals behind it late.
+    if (httpProxy !== null) require("./proxy-socket.ts");
     return { ...plain, key: hash, flaw: null, context: pems?.contextOf({ ca, cert, key }) ?? null, proxy: httpProxy };
   } catch (error) {
     const flaw = new RequestError("other", `not sent: ${(error as Error).message}`);

@@ -20,7 +20,7 @@ import type { HttpProxy, Network } from "./network.ts";
 import { RequestError } from "./outcome.ts";
 
 const require = createRequire(import.meta.url);
-/** The module is loaded by the first connection through a proxy. */
+/** Only a run with a proxy loads this module. */
 let proxies: typeof import("./proxy-socket.ts") | null = null;
 
 const HTTP_1_1 = ["http/1.1"];

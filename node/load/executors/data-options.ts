@@ -16,17 +16,22 @@ export interface DataOptions {
   readonly scriptNumbers: ScriptNumbers | null;
 }
 
-/** A thread calls this before a script starts, so that loading does not delay the first iterations. */
-export function loadScriptNumbers(): void {
+/** A thread calls this before a run starts, so that loading does not delay the first iterations. */
+export function loadDataModules(plan: Plan): void {
+  if (plan.script === undefined && !hasUniqueRows(plan)) return;
   require("../../plan/schedule/ownership.ts");
-  require("./script-numbers.ts");
+  if (plan.script === undefined) require("../data/unique-rows.ts");
+  else require("./script-numbers.ts");
+}
+
+function hasUniqueRows({ data }: Plan): boolean {
+  return Object.values(data).some(({ order }) => order === "unique");
 }
 
 /** Most scenarios need none of this, so the modules are loaded only for those that do. */
 export function dataOptionsOf(plan: Plan, index: number, owned: OwnershipOptions, nowMs: () => number): DataOptions {
   const { exec, executor } = plan.scenarios[index]!;
-  const hasUniqueRows = Object.values(plan.data).some(({ order }) => order === "unique");
-  if (exec === undefined && !hasUniqueRows) return { ownership: null, uniqueRows: null, scriptNumbers: null };
+  if (exec === undefined && !hasUniqueRows(plan)) return { ownership: null, uniqueRows: null, scriptNumbers: null };
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");
   const ownership = new owners.Ownership(owned);
   if (exec !== undefined) {

@@ -8,6 +8,7 @@ import type { Plan, RequestStep, Scenario, Step, ThinkStep } from "../../plan/ty
 import { networkOf } from "../base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../base/resources.ts";
 import { httpOptionsOf } from "../protocols/http-options.ts";
+import type { Protocols } from "../protocols/protocols.ts";
 import { httpOriginsOf } from "../session/targets.ts";
 import type { Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
@@ -67,6 +68,17 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
       reserved,
     };
   });
+}
+
+/** Loads the drivers and libraries that a plan's requests need, without connecting to anything. */
+export function loadDrivers(plan: Plan, protocols: Protocols): void {
+  for (const { scenario, instructions } of compileFlows(plan)) {
+    for (const instruction of instructions) {
+      if (instruction.kind !== "request") continue;
+      protocols.load(instruction.step.protocol, scenario);
+      instruction.preload?.();
+    }
+  }
 }
 
 function programOf(context: RequestContext): Program<CompiledRequest> {

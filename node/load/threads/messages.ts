@@ -72,7 +72,7 @@ export interface WakeMessage {
   readonly kind: "wake";
 }
 
-/** Makes a worker load a script and run its init code ahead of the run, which can take long. */
+/** Makes a worker load the drivers of a plan, or a script with its init code, ahead of the run, because that can take long. */
 export interface PreloadMessage {
   readonly kind: "preload";
   readonly run: string;

@@ -95,8 +95,8 @@ export class ThreadEngine {
   readonly #precision: Precision;
   readonly #runs = new Map<string, Run>();
   readonly #reportOffsetMs: number;
-  /** The promises of `preload`, by thread. */
-  #preloading: readonly PromiseWithResolvers<void>[] = [];
+  /** Each thread has a queue of the `preload` calls that it has not answered yet. */
+  readonly #preloading: readonly PromiseWithResolvers<void>[][];
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
@@ -104,6 +104,7 @@ export class ThreadEngine {
     this.#options = options;
     this.#clock = options.clock;
     const { workers, clockBaseMs, guard, runsScripts } = options;
+    this.#preloading = Array.from({ length: workers }, () => []);
     this.#precision = new Precision(workers, (error) => options.onError(error));
     this.#threads = new ThreadPool({
       workers,
@@ -111,7 +112,7 @@ export class ThreadEngine {
       spawn,
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message.run);
-        else if (message.kind === "preloaded") this.#preloading[index]?.resolve();
+        else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
         else if (message.kind !== "ready") this.#noticed(message);
       },
       onCrash: (index, why) => this.#crashed(index, why),
@@ -128,16 +129,21 @@ export class ThreadEngine {
     return this.#threads.prepare();
   }
 
-  /** Resolves when all threads have loaded a script and run its init code once. Rejects if one crashes meanwhile. */
+  /**
+   * Resolves when all threads have loaded the code of a plan, which for a script includes running its init code once.
+   * Rejects if the plan does not compile or a thread crashes meanwhile.
+   */
   async preload(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
+    this.#options.compile?.(plan);
     await this.prepare();
-    this.#preloading = Array.from({ length: this.#threads.count }, (_, index) => {
+    const loading = this.#preloading.map((queue, index) => {
+      if (this.#closed || this.#threads.at(index) === null) return null;
       const loaded = Promise.withResolvers<void>();
-      if (this.#threads.at(index) === null) loaded.resolve();
+      queue.push(loaded);
       this.#threads.post(index, { kind: "preload", run, plan, inputs });
-      return loaded;
+      return loaded.promise;
     });
-    await Promise.all(this.#preloading.map(({ promise }) => promise));
+    await Promise.all(loading);
   }
 
   /** Starts a run, or updates the shares, rate and end of one that is known. A finished run must not be assigned. */
@@ -197,6 +203,7 @@ export class ThreadEngine {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    for (const { reject } of this.#preloading.flat()) reject(new Error("the engine was closed"));
     for (const run of this.#runs.values()) if (run.timer !== null) clearTimeout(run.timer);
     await Promise.all([this.#threads.close(), this.#precision.close()]);
     for (const run of Array.from(this.#runs.values())) {
@@ -329,7 +336,7 @@ export class ThreadEngine {
    * arrival that was not handled.
    */
   #crashed(index: number, why: string): void {
-    this.#preloading[index]?.reject(new Error(why));
+    for (const { reject } of this.#preloading[index]!.splice(0)) reject(new Error(why));
     const nowMs = this.#now();
     for (const run of this.#runs.values()) {
       const part = run.parts[index]!;

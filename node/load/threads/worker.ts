@@ -7,7 +7,7 @@ import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
 import { NO_INPUTS } from "../base/resources.ts";
-import { loadScriptNumbers } from "../executors/data-options.ts";
+import { loadDataModules } from "../executors/data-options.ts";
 import { Protocols } from "../protocols/protocols.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -98,29 +98,44 @@ function finish(run: RunLoad): void {
   runs.delete(run.run);
   run.close();
   protocols.end(run.run);
-  if (runs.size === 0) protocols.close();
+  if (runs.size === 0) {
+    protocols.close();
+    // Threads are terminated rather than exiting, so what the run has loaded would otherwise never be cached.
+    flushCompileCache();
+  }
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
 }
 
-/** Making a runner loads the script. The runners of the run then find it under the same resources. */
-function preload({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
+/** Tells the watchdog to be patient, because libraries and init code can take seconds on a busy machine. */
+function whileLoading(load: () => void): void {
   pulses[IS_LOADING] = 1;
-  const resources = threadResources(run, inputs, notify);
-  const memory = allocateArena(shapeOf(plan));
-  runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
-  loadScriptNumbers();
-  preloaded = resources;
+  load();
   pulses[0]!++;
   pulses[IS_LOADING] = 0;
 }
 
-/** A slow first request would make arrivals late, whereas VUs simply wait for it. */
-async function prepareScript(message: PreloadMessage): Promise<void> {
-  preload(message);
-  if (message.plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
-  // The sandbox is killed at the end, so what was loaded for the script would otherwise never be cached.
-  flushCompileCache();
+/** Making a runner loads the script. The runners of the run then find it under the same resources. */
+function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
+  const resources = threadResources(run, inputs, notify);
+  const memory = allocateArena(shapeOf(plan));
+  runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  preloaded = resources;
+}
+
+async function preload(message: PreloadMessage): Promise<void> {
+  const { plan } = message;
+  loadDataModules(plan);
+  if (runsScripts) {
+    whileLoading(() => loadScript(message));
+    // A slow first request would make arrivals late, whereas VUs simply wait for it.
+    if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
+    // A sandbox may be killed before its run has finished.
+    flushCompileCache();
+  } else {
+    const { loadDrivers } = await import("../flow/flow.ts");
+    whileLoading(() => loadDrivers(plan, protocols));
+  }
   port.postMessage({ kind: "preloaded" } satisfies FromWorker);
 }
 
@@ -137,19 +152,17 @@ function freeFiles(): void {
 function start(message: StartMessage): void {
   // A script's threads end with their sandbox.
   holdsFiles ||= !runsScripts && message.plan.files !== undefined;
-  // A thread that replaces another has not loaded the script yet.
-  if (runsScripts && preloaded === undefined) preload({ ...message, inputs: message.inputs ?? NO_INPUTS });
-  // A run loads the libraries of its protocols, which can take seconds on a busy machine.
-  pulses[IS_LOADING] = 1;
-  runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
-  pulses[0]!++;
-  pulses[IS_LOADING] = 0;
+  whileLoading(() => {
+    // A thread that replaces another has not loaded the script yet.
+    if (runsScripts && preloaded === undefined) loadScript({ ...message, inputs: message.inputs ?? NO_INPUTS });
+    runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
+  });
   warmup?.prepare(message);
 }
 
 port.on("message", (message: ToWorker) => {
   if (message.kind === "start") start(message);
-  else if (message.kind === "preload") void prepareScript(message);
+  else if (message.kind === "preload") void preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   loop();
 });

@@ -53,6 +53,23 @@ describe("run URL", { concurrency: 2 }, () => {
     );
   });
 
+  it("starts only when its client has been loaded, however long that takes", async () => {
+    const hook = join(folder, "slow-disk.mjs");
+    writeFileSync(
+      hook,
+      `process.getBuiltinModule("node:module").registerHooks({
+        load(url, context, next) {
+          if (url.endsWith("/h2/driver.ts")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1500);
+          return next(url, context);
+        },
+      });`,
+    );
+    const load = `${http2}/slow-disk --http2 --rate 10 -d 1s --workers 1`;
+    const { stdout, stderr } = await shell(`"${process.execPath}" --import "${hook}" node/main.ts run ${load}`);
+    // A run that did not wait would be over before its first request.
+    assert.ok(seen.filter(({ url }) => url === "/slow-disk").length >= 5, stdout + stderr);
+  });
+
   it("posts the bytes of a file over HTTP/2", async () => {
     const bytes = Buffer.from([0, 255, 123, 123, 13, 10]);
     writeFileSync(join(folder, "b.bin"), bytes);

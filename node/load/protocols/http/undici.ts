@@ -28,12 +28,7 @@ import { withUserAgent } from "./user-agent.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
-const require = createRequire(import.meta.url);
-/**
- * undici is loaded by the first request that needs it, because loading costs 60 ms and 8 MB in every worker. On a slow
- * machine that outlasts the lead of a local run, so loading it when the run is assigned would drop the first arrival.
- */
-const undici = (): typeof import("undici") => require("undici") as typeof import("undici");
+const undici = createRequire(import.meta.url)("undici") as typeof import("undici");
 
 /** Response headers in the form in which undici delivers them. */
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
@@ -159,7 +154,7 @@ class Connection implements ReapableConnection, Renewable {
   constructor(origin: Origin) {
     this.origin = origin;
     this.idle = new IdleTracker(origin.idleTimeout);
-    this.client = new (undici().Client)(origin.url, {
+    this.client = new undici.Client(origin.url, {
       pipelining: 1,
       // By default undici negotiates HTTP/2, which is slower here and is not what the plan specifies.
       allowH2: false,

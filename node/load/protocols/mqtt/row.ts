@@ -17,6 +17,7 @@ export const ROW: Row<"mqtt"> = {
     return {
       templates: templates!,
       settingsOf: (values) => ({ message: { ...message!, values, mqtt: { ...mqtt, ...values } } }),
+      preload: step.url.startsWith("mqtt+ws") ? () => void require("./websocket.ts") : undefined,
     };
   },
 };
