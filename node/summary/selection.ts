@@ -1,6 +1,7 @@
 // Chooses the steps, checks and failures that matter most, when a summary has more than a person can read.
 
 import type { Failure, Summary } from "../core/summary-type.ts";
+import { OTHER } from "../metrics/series/series.ts";
 
 export interface Selection<T> {
   readonly shown: readonly T[];
@@ -40,7 +41,9 @@ export function selectChecks({ checks }: Summary, limit: number): Selection<[str
 
 /** Selects the most frequent failures, but first one of each cause, so that a common cause cannot hide a rare one. */
 export function selectFailures({ failures = [] }: Summary, limit: number): Selection<Failure> {
-  const sorted = failures.toSorted((a, b) => b.count - a.count);
+  // The sum of the remaining failures can be the largest entry, but it explains nothing.
+  const isRest = ({ reason }: Failure): number => Number(reason === OTHER);
+  const sorted = failures.toSorted((a, b) => isRest(a) - isRest(b) || b.count - a.count);
   const causes = Map.groupBy(sorted, ({ kind, status }) => `${kind} ${status}`);
   const firsts = new Set([...causes.values()].map(([first]) => first));
   return select(sorted, limit, (failure) => (firsts.has(failure) ? failure.count : 0));

@@ -32,6 +32,12 @@ const outputsOf = (change) => {
 };
 const many = (count, entryOf) => Object.fromEntries(Array.from({ length: count }, (_, i) => entryOf(i)));
 
+test("the sum of the remaining failures comes last, however large it is", () => {
+  const rest = { name: "__other__", status: 0, kind: "check", reason: "__other__", count: 9000 };
+  const [text] = outputsOf({ failures: [BUSY, WRONG, rest] });
+  assert.match(text, /FAILURES[^]*Service Unavailable[^]*total is 3[^]*other reasons/);
+});
+
 test("every output has a failure's step, cause, count, sample and hint, and JUnit does not fail for it", () => {
   const outputs = outputsOf({ failures: [BUSY, WRONG], thresholds: [] });
   for (const output of outputs) {
