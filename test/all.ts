@@ -15,7 +15,14 @@ import type { Failure } from "./support/failure-reporter.ts";
 const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
 
 /** These tests use no clock, so they cannot fail for lack of CPU time. */
-const PURE = ["test/{common,conventions,core,docs,plan,sim,summary,wire}/**", "test/script/{compile,options}/**"];
+const PURE = [
+  "test/{common,conventions,core,docs,plan,sim,summary,wire}/**",
+  "test/script/{compile,options}/**",
+  "test/dashboards/{dashboards,endurance,preview}.test.ts",
+  "test/metrics/{histograms,series}/**",
+  "test/metrics/{merge,sketch,catalogue/cardinality}.test.ts",
+  "test/load/{recording/recorder,session/json-scanner,protocols/http/h1/fuzz}.test.ts",
+];
 
 /** These tests hold a guarantee to its time, or use the default ports, so they run one at a time. */
 const ALONE = [
@@ -28,8 +35,8 @@ const ALONE = [
  * `node --test` runs files in the order of their names, so the long files at the end would leave a core idle. They run
  * beside a group of short files that takes about as long.
  */
-const LONG = ["test/package/**", "test/script/oracle/**"];
-const BESIDE_LONG = ["test/{load,mesh}/**"];
+const LONG = ["test/{mesh,package}/**", "test/script/oracle/**"];
+const BESIDE_LONG = ["test/load/**"];
 
 /**
  * A shared machine can withhold the CPU for longer than a test with real timers allows, so a file of such tests gets a
