@@ -24,10 +24,11 @@ const PURE = [
   "test/load/{recording/recorder,session/json-scanner,protocols/http/h1/fuzz}.test.ts",
 ];
 
-/** These tests hold a guarantee to its time, or use the default ports, so they run one at a time. */
+/** These tests hold a guarantee to its time, use the default ports or need both cores, so they run one at a time. */
 const ALONE = [
   "test/{chaos,hostile}/**",
   "test/integration/{agent-faults,clock-jump,commands,containers,manual,nginx,ramp-in}.test.ts",
+  "test/integration/protocols/**",
   "test/load/{engine,lease,stall}.test.ts",
 ];
 

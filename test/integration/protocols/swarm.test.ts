@@ -1,4 +1,4 @@
-// Runs the cases of every protocol, concurrently, on one swarm of three agents. CASES=mqtt,socket selects some of them.
+// Runs the cases of every protocol, concurrently, on swarms of three agents. CASES=mqtt,socket selects some of them.
 
 import { readdirSync } from "node:fs";
 import { after, before, describe } from "node:test";
@@ -10,9 +10,14 @@ const names = readdirSync(new URL("cases", import.meta.url))
   .filter((name) => chosen?.includes(name) ?? true);
 const cases = await Promise.all(names.map(async (name) => [name, (await import(`./cases/${name}.ts`)).default]));
 
+// Each swarm and each server has a listener that ends it when this process exits.
+process.setMaxListeners(50);
+
 describe("protocols on three agents", { concurrency: true }, () => {
-  const swarm = new Swarm();
-  before(() => swarm.start());
-  after(() => swarm.end());
-  for (const [name, define] of cases) describe(name, { concurrency: true }, () => define(swarm));
+  // Late arrivals make agents change their weights, and fixed iterations that start while a share is between two owners
+  // are lost. Runs with an arrival rate therefore have a swarm of their own.
+  const [swarm, rateSwarm] = [new Swarm(), new Swarm()];
+  before(() => Promise.all([swarm.start(), rateSwarm.start()]));
+  after(() => Promise.all([swarm.end(), rateSwarm.end()]));
+  for (const [name, define] of cases) describe(name, { concurrency: true }, () => define(swarm, rateSwarm));
 });

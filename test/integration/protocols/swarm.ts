@@ -1,4 +1,4 @@
-// Runs plans on a swarm of three real agents, which all protocol cases share.
+// Runs plans on a swarm of three real agents, which the protocol cases share.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -24,7 +24,7 @@ const listeners = (vus, step, mqtt = {}) => ({
   flow: [step],
 });
 
-export default (swarm: Swarm) => {
+export default (swarm: Swarm, rateSwarm: Swarm) => {
   it("counts what the broker counts, over TCP, TLS and WebSocket and in both versions", { skip }, async () => {
     await using broker = await MosquittoServer.start();
     const target = [broker.url, broker.tlsUrl, broker.wsUrl];
@@ -131,18 +131,18 @@ export default (swarm: Swarm) => {
     await using broker = await MosquittoServer.start();
     const load = { executor: "constant-arrival-rate", rate: 30, connections: 3, duration: "forever" };
     const scenarios = { s: { ...load, mqtt: LOGIN, flow: [{ publish: "open/a", qos: 1 }] } };
-    const run = await swarm.publish({ name: "mqtt-killed", target: broker.url, scenarios });
+    const run = await rateSwarm.publish({ name: "mqtt-killed", target: broker.url, scenarios });
     const clients = (from = 0) => [...new Set(broker.received.slice(from).map(({ client }) => client))].sort();
     await until(() => clients().length === 3, "all clients have published");
     await broker.kill();
     const [before, count] = [clients(), broker.received.length];
     await until(
-      async () => failuresOf(await swarm.summary(run)).some((line) => /ECONNREFUSED/.test(line)),
+      async () => failuresOf(await rateSwarm.summary(run)).some((line) => /ECONNREFUSED/.test(line)),
       "errors are counted",
     );
     await broker.restart();
     await until(() => clients(count).length === 3, "all clients are back");
-    const summary = await swarm.stop(run);
+    const summary = await rateSwarm.stop(run);
     assert.deepEqual(clients(count), before);
     assert.deepEqual([summary.state, summary.plannedSeconds], ["finished", undefined]);
     // A message whose PUBACK died with the broker has failed although the broker logged it.

@@ -44,12 +44,12 @@ async function startSink(scheme, port = 0, tls = {}) {
 const plan = (name, target, scenario) => ({ name, target, tls: { insecure: true }, scenarios: { s: scenario } });
 const twice = (step) => ({ executor: "per-vu-iterations", vus: 2, iterations: 2, flow: [step] });
 
-export default (swarm: Swarm) => {
+export default (swarm: Swarm, rateSwarm: Swarm) => {
   for (const scheme of ["tcp", "tls", "udp"]) {
     it(`${scheme}: the sink of a one-line test counts what the swarm reports, and each message has its size`, async () => {
       using sink = await startSink(scheme);
       const flags = "--connections 6 --rate-per-connection 5 --payload-size 333 --duration 2s --insecure --json -";
-      const { stdout, stderr } = await loadswarm("publish", sink.url, "--to", swarm.apiUrl, ...flags.split(" "));
+      const { stdout, stderr } = await loadswarm("publish", sink.url, "--to", rateSwarm.apiUrl, ...flags.split(" "));
       assert.notEqual(stdout, "", stderr);
       const { requests, iterations, agents, metrics } = JSON.parse(stdout);
       assert.deepEqual([iterations.scheduled, requests.failed, agents.reported], [60, 0, 3]);
@@ -63,19 +63,22 @@ export default (swarm: Swarm) => {
     it(`${scheme}: errors are counted while the sink is gone, and messages arrive when it is back`, async () => {
       using sink = await startSink(scheme);
       const load = { executor: "constant-arrival-rate", rate: 30, connections: 3, duration: "forever" };
-      const run = await swarm.publish(plan(`${scheme}-killed`, sink.url, { ...load, flow: [{ send: { size: 10 } }] }));
+      const run = await rateSwarm.publish(
+        plan(`${scheme}-killed`, sink.url, { ...load, flow: [{ send: { size: 10 } }] }),
+      );
       await until(() => sink.sizes.length > 5, "messages arrive");
       sink.close();
       const refused = "refused: ECONNREFUSED: connection refused";
-      await until(async () => failuresOf(await swarm.summary(run)).includes(refused), "errors are counted");
+      await until(async () => failuresOf(await rateSwarm.summary(run)).includes(refused), "errors are counted");
       using again = await startSink(scheme, sink.port);
       await until(() => again.sizes.length > 5, "messages arrive again");
-      assert.equal((await swarm.stop(run)).state, "finished");
+      assert.equal((await rateSwarm.stop(run)).state, "finished");
     });
 
     it(`${scheme}: a step that awaits a reply times out if none comes`, async () => {
       using sink = await startSink(scheme);
-      const step = { send: "PING\n", expect: { body: "PONG" }, timeout: "2s" };
+      // The sink shares its thread with the other cases, so a handshake can take seconds.
+      const step = { send: "PING\n", expect: { body: "PONG" }, timeout: "8s" };
       const summary = await swarm.run(plan(`${scheme}-silent`, sink.url, twice(step)));
       assert.deepEqual([summary.requests.failed, sink.sizes.length], [4, 4]);
       assert.deepEqual(failuresOf(summary), ["timeout: timed out waiting for the response"]);

@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { startWebSocketServer } from "../../../support/servers/websocket.ts";
 import { failuresOf, type Swarm, until } from "../swarm.ts";
 
-export default (swarm: Swarm) => {
+export default (swarm: Swarm, rateSwarm: Swarm) => {
   it("counts the sessions and messages that the server counts", async () => {
     using server = await startWebSocketServer();
     const times = (flow) => ({ executor: "per-vu-iterations", vus: 6, iterations: 5, flow });
@@ -34,14 +34,14 @@ export default (swarm: Swarm) => {
     using first = await startWebSocketServer();
     const flow = [{ ws: "/", keep: "vu", size: 100, wait: true }];
     const devices = { executor: "constant-arrival-rate", rate: "30/s", connections: 6, duration: "2m", flow };
-    const run = await swarm.publish({ name: "ws-killed", target: first.url, scenarios: { devices } });
+    const run = await rateSwarm.publish({ name: "ws-killed", target: first.url, scenarios: { devices } });
     await until(() => first.sessions.length >= 6, "all devices are connected");
     first.kill();
-    const isRefused = async () => (await swarm.summary(run)).failures.some(({ kind }) => kind === "refused");
+    const isRefused = async () => (await rateSwarm.summary(run)).failures.some(({ kind }) => kind === "refused");
     await until(isRefused, "a connection is refused");
     using second = await startWebSocketServer({ port: first.port });
     await until(() => second.sessions.filter(({ messages }) => messages.length > 0).length >= 6, "all are back");
-    const summary = await swarm.stop(run);
+    const summary = await rateSwarm.stop(run);
     assert.match(failuresOf(summary).join("\n"), /^refused: ECONNREFUSED.*(\nreset: .*)+$/);
     const { total, failed, unanswered } = summary.requests;
     const received = first.messages().length + second.messages().length;
