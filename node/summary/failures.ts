@@ -6,6 +6,8 @@ import { OTHER } from "../metrics/series/series.ts";
 /** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
 export function causeOf({ kind, status, reason: text }: Failure): string {
   const reason = text === OTHER ? "(other reasons)" : kind === "exception" ? onOneLine(text) : text;
+  // "status 200 OK" alone would not say why the request failed.
+  if (kind === "status" && status >= 200 && status < 300) return `unexpected status ${status} ${reason}`.trimEnd();
   if (kind === "status") return `status ${status === 0 ? "" : `${status} `}${reason}`.trimEnd();
   const answered = status === 0 ? "" : ` (status ${status})`;
   if (kind === "check") return `check failed: ${reason}${answered}`;

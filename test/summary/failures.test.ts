@@ -32,6 +32,11 @@ const outputsOf = (change) => {
 };
 const many = (count, entryOf) => Object.fromEntries(Array.from({ length: count }, (_, i) => entryOf(i)));
 
+test("a successful status that a step did not expect is called unexpected", () => {
+  for (const output of outputsOf({ failures: [{ ...BUSY, status: 200, reason: "OK" }] }))
+    assert.match(output, /unexpected status 200 OK/);
+});
+
 test("the sum of the remaining failures comes last, however large it is", () => {
   const rest = { name: "__other__", status: 0, kind: "check", reason: "__other__", count: 9000 };
   const [text] = outputsOf({ failures: [BUSY, WRONG, rest] });
