@@ -98,13 +98,11 @@ function finish(run: RunLoad): void {
   runs.delete(run.run);
   run.close();
   protocols.end(run.run);
-  if (runs.size === 0) {
-    protocols.close();
-    // Threads are terminated rather than exiting, so what the run has loaded would otherwise never be cached.
-    flushCompileCache();
-  }
+  if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
+  // A member of a swarm preloads no flows, so it caches their code now, when that delays nothing.
+  if (runs.size === 0) flushCompileCache();
 }
 
 /** Tells the watchdog to be patient, because libraries and init code can take seconds on a busy machine. */
@@ -130,12 +128,12 @@ async function preload(message: PreloadMessage): Promise<void> {
     whileLoading(() => loadScript(message));
     // A slow first request would make arrivals late, whereas VUs simply wait for it.
     if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
-    // A sandbox may be killed before its run has finished.
-    flushCompileCache();
   } else {
     const { loadDrivers } = await import("../flow/flow.ts");
     whileLoading(() => loadDrivers(plan, protocols));
   }
+  // Threads are terminated rather than exiting, so what was loaded would otherwise never be cached.
+  flushCompileCache();
   port.postMessage({ kind: "preloaded" } satisfies FromWorker);
 }
 
