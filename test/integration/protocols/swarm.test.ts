@@ -13,7 +13,10 @@ const cases = await Promise.all(names.map(async (name) => [name, (await import(`
 // Each swarm and each server has a listener that ends it when this process exits.
 process.setMaxListeners(50);
 
-describe("protocols on three agents", { concurrency: true }, () => {
+// On two cores, more servers and clients that start together would starve the agents until they suspect each other.
+const CONCURRENT_PROTOCOLS = 4;
+
+describe("protocols on three agents", { concurrency: CONCURRENT_PROTOCOLS }, () => {
   // Late arrivals make agents change their weights, and fixed iterations that start while a share is between two owners
   // are lost. Runs with an arrival rate therefore have a swarm of their own.
   const [swarm, rateSwarm] = [new Swarm(), new Swarm()];

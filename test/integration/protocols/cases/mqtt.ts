@@ -69,7 +69,7 @@ export default (swarm: Swarm, rateSwarm: Swarm) => {
       { publish: "lost/{{ vu }}", size: 64, qos: 1 },
     ];
     const scenarios = {
-      all: listeners(3, { subscribe: "+/+", qos: 2, name: "all" }, { keepAlive: "2s" }),
+      all: listeners(3, { subscribe: "+/+", qos: 2, name: "all" }),
       shared: listeners(2, { subscribe: "$share/g/open/#", qos: 1, name: "shared" }, { version: 5 }),
       devices: { ...times(6, 5, flow), startTime: "3s" },
     };
@@ -96,7 +96,14 @@ export default (swarm: Swarm, rateSwarm: Swarm) => {
       summary.steps.all.requests + summary.steps.shared.requests,
       broker.log.match(/Received SUBSCRIBE/g).length,
     );
-    assert.match(broker.log, /Received PINGREQ/);
+  });
+
+  it("sends keep-alive pings on an idle connection", { skip }, async () => {
+    await using broker = await MosquittoServer.start();
+    const idle = { ...listeners(1, { subscribe: "open/a" }, { keepAlive: "2s" }), duration: "2m" };
+    const run = await swarm.publish({ name: "mqtt-idle", target: broker.url, scenarios: { idle } });
+    await until(() => broker.log.includes("Received PINGREQ"), "the broker has got a ping");
+    await swarm.stop(run);
   });
 
   it("reports a refused login and a refused message with their codes", { skip }, async () => {
