@@ -160,8 +160,8 @@ export class Agent {
       network,
       log,
       assign: (assignment) => this.#assign(assignment),
-      lease: (untilMs) => {
-        this.#engine.setLease(untilMs);
+      lease: (untilMs, shareKeptSinceMs) => {
+        this.#engine.setLease(untilMs, shareKeptSinceMs);
         quorumWarning.setLease(untilMs);
       },
       clockOffset: (offsetMs) => {

@@ -134,9 +134,9 @@ export type Effect =
   | { readonly kind: "clock"; readonly offsetMs: number }
   /**
    * The engine generates no load after this local time, whatever its assignments say. Infinity means no limit. The
-   * lease is renewed often.
+   * lease is renewed often. The agent's share has not changed since the local time `shareKeptSinceMs`.
    */
-  | { readonly kind: "lease"; readonly untilMs: number }
+  | { readonly kind: "lease"; readonly untilMs: number; readonly shareKeptSinceMs: number }
   /** The assignment replaces the engine's previous assignment for the same run. */
   | { readonly kind: "assign"; readonly assignment: Assignment }
   /**

@@ -136,8 +136,8 @@ export class LoadEngine {
    * that were due before the lease ended are dropped as late. Arrivals that fall due before a lapsed lease is renewed
    * are skipped, because other agents own them. Iterations in progress wait for the renewal.
    */
-  setLease(untilMs: number): void {
-    this.#clock.setLease(untilMs);
+  setLease(untilMs: number, shareKeptSinceMs?: number): void {
+    this.#clock.setLease(untilMs, shareKeptSinceMs);
     this.#scripts?.sendClock();
   }
 

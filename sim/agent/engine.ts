@@ -91,14 +91,14 @@ export class SimulatedEngine {
   }
 
   /** Sets the lease. The engine offers no load after `untilMs`, which is a local time. */
-  lease(untilMs: number, localMs: number): void {
+  lease(untilMs: number, localMs: number, shareKeptSinceMs = Number.POSITIVE_INFINITY): void {
     // On a plain renewal both leases cover the arrivals that are due by now, so processing them can wait.
     const before = this.#lease;
     const isRenewal = localMs <= Math.min(before.untilMs, untilMs) && this.#ceiling === Number.POSITIVE_INFINITY;
     if (!isRenewal) this.run(localMs);
     const hadLapsed = localMs > before.untilMs && untilMs > localMs;
     const gap = hadLapsed
-      ? { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs }
+      ? { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs, shareKeptSinceMs }
       : null;
     this.#lease = { ...before, ...gap, untilMs };
   }

@@ -1,9 +1,9 @@
 // Simulates an executor with a fixed number of iterations, in which each VU starts an iteration every 250 ms.
 
 import { assignedIterations, IterationPool } from "../../node/plan/schedule/iteration-shares.ts";
-import { covers, type Lease } from "../../node/plan/schedule/lease.ts";
+import { type Lease, ownedShareAt } from "../../node/plan/schedule/lease.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
-import { ownedBelow } from "../../node/plan/schedule/stripe.ts";
+import { ownedBelow, type Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../node/plan/types.ts";
 
 const ITERATION_MS = 250;
@@ -62,13 +62,18 @@ export class FixedIterationsWork {
   take({ nowMs, offsetMs, lease, thawedMs }: Moment, hit: (k: number, atMs: number) => void): void {
     const [startMs, endMs] = [this.#assignment.startAtMs - offsetMs, this.#assignment.endAtMs - offsetMs];
     if (nowMs < startMs) return;
-    if (this.#total === null) this.#begin(covers(lease, startMs));
+    if (this.#total === null) {
+      const stripe = stripeAt(this.#shares, this.#assignment.startAtMs);
+      if (lease.untilMs < startMs && nowMs < endMs && stripe.width > 0) return;
+      this.#begin(stripe, ownedShareAt(lease, startMs));
+    }
     for (;;) {
       const atMs = startMs + this.#round * ITERATION_MS;
       if (atMs > nowMs || atMs >= endMs || this.hasEnded) break;
       this.#round++;
       // VUs start nothing without a lease or while their thread is frozen, and they do not catch up afterwards.
-      if (atMs > lease.untilMs || atMs < Math.max(thawedMs, this.#sinceMs)) continue;
+      const isLapsed = atMs > lease.untilMs || (atMs > lease.lapsedAtMs && atMs < lease.renewedAtMs);
+      if (isLapsed || atMs < Math.max(thawedMs, this.#sinceMs)) continue;
       for (let vu = 0; vu < this.#vus && !this.hasEnded; vu++) {
         this.started++;
         hit(this.#pool!.take(), atMs);
@@ -77,10 +82,9 @@ export class FixedIterationsWork {
     if (nowMs >= endMs) this.left = this.#total! - this.started;
   }
 
-  #begin(isLeased: boolean): void {
+  #begin(stripe: Stripe, wasOwned: boolean): void {
     const { vus } = this.#executor;
-    const stripe = stripeAt(this.#shares, this.#assignment.startAtMs);
-    this.#total = isLeased ? assignedIterations(this.#executor, stripe) : 0;
+    this.#total = wasOwned ? assignedIterations(this.#executor, stripe) : 0;
     if (this.#total === 0) return;
     this.#vus = ownedBelow(stripe, vus);
     this.#pool = new IterationPool(stripe, vus, 0);

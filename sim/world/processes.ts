@@ -176,7 +176,7 @@ export class Processes {
       case "clock":
         return agent.engine.clock(effect.offsetMs, localMs);
       case "lease":
-        return agent.engine.lease(effect.untilMs, localMs);
+        return agent.engine.lease(effect.untilMs, localMs, effect.shareKeptSinceMs);
       case "assign":
         this.#parts.phaseEffect(agent, effect);
         return agent.engine.assign(effect.assignment, localMs);

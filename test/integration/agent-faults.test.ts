@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
+import { createServer } from "node:http";
 import { after, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -98,6 +99,45 @@ describe("an agent", () => {
     await until("it goes on", async () => log.includes("may send load again"));
     assert.equal(log.match(/"level":40[^\n]*cannot reach a majority/g)?.length, 1);
     for (const { child } of [left, ...others]) child.kill("SIGKILL");
+  });
+
+  it("runs its fixed iterations, with their unique rows, after the machine stalled at their start", async () => {
+    const paths = [];
+    await using target = createServer(({ url }, response) => response.end(void paths.push(url)));
+    await once(target.listen(0, "127.0.0.1"), "listening");
+    const first = await agent("pipe");
+    const agents = [first, ...(await Promise.all([1, 2].map(() => agent("pipe", [first.listen]))))];
+    await until("all are in one swarm", async () => (await statesOf(first.api)).length === 3);
+    const ids = ["a", "b", "c", "d", "e", "f"];
+    const body = JSON.stringify({
+      name: "stalled",
+      target: `http://127.0.0.1:${target.address().port}`,
+      start: { delay: "3s" },
+      data: { users: { order: "unique", fields: ["id"], rows: ids.map((id) => [id]) } },
+      scenarios: {
+        s: {
+          executor: "per-vu-iterations",
+          vus: 6,
+          iterations: 1,
+          vuSetup: [{ get: "/{{ id }}" }],
+          flow: [{ get: "/" }],
+        },
+      },
+    });
+    const reply = await (await fetch(`${first.api}/api/v1/runs`, { method: "POST", body })).json();
+    assert.ok(reply.startsAt, JSON.stringify(reply));
+    const summary = async () => (await fetch(`${first.api}/api/v1/runs/${reply.run}`)).json();
+    // A lease reaches at most a second ahead, so no agent has one at the start.
+    await sleep(Date.parse(reply.startsAt) - 1200 - Date.now());
+    for (const { child } of agents) child.kill("SIGSTOP");
+    await sleep(1700);
+    assert.deepEqual(paths, []);
+    for (const { child } of agents) child.kill("SIGCONT");
+    await until("the run has ended", async () => (await summary()).state === "finished");
+    const { completed, lost } = (await summary()).iterations;
+    for (const { child } of agents) child.kill("SIGKILL");
+    assert.deepEqual([completed, lost], [6, 0]);
+    assert.deepEqual(paths.sort(), ids.flatMap((id) => ["/", `/${id}`]).sort());
   });
 
   it("keeps running when the disk of its log is full", async () => {

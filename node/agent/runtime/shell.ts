@@ -16,7 +16,7 @@ export interface ShellOptions {
   readonly log: Logger;
   assign(assignment: Assignment): void;
   /** The engine must send no load after this local time. */
-  lease(untilMs: number): void;
+  lease(untilMs: number, shareKeptSinceMs: number): void;
   /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
@@ -158,7 +158,7 @@ export class Shell implements NetworkEvents {
       case "clock":
         return this.#options.clockOffset(effect.offsetMs);
       case "lease":
-        return this.#options.lease(effect.untilMs);
+        return this.#options.lease(effect.untilMs, effect.shareKeptSinceMs);
       case "assign":
         return this.#options.assign(effect.assignment);
       case "prepare":

@@ -178,6 +178,14 @@ export class Agreement {
     return this.#timeline.at(nowMs);
   }
 
+  /** Returns since when this agent has followed the newest view in effect, or Infinity if it does not follow it yet. */
+  shareKeptSinceMs(nowMs: number): number {
+    const window = windowOf(nowMs);
+    const inEffect = this.chain.all().findLast(({ fromWindow }) => fromWindow <= window);
+    const { view, fromMs } = this.#timeline.stepAt(nowMs);
+    return view === inEffect ? fromMs : Number.POSITIVE_INFINITY;
+  }
+
   segments(): Segment[] {
     return this.#timeline.segments();
   }

@@ -125,7 +125,7 @@ export class Assignments {
     const untilMs = Number.isFinite(until) ? time.localMs(until) : until;
     if (untilMs === this.#leaseMs || (untilMs > this.#leaseMs && untilMs < this.#leaseMs + LEASE_STEP_MS)) return;
     this.#leaseMs = untilMs;
-    this.#out.push({ kind: "lease", untilMs });
+    this.#out.push({ kind: "lease", untilMs, shareKeptSinceMs: time.localMs(agreement.shareKeptSinceMs(nowMs)) });
   }
 
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {

@@ -33,12 +33,13 @@ export function monotonicMs(): number {
 }
 
 const OFFSET = 0;
-/** The lease is stored in two alternating slots of three numbers. A renewal after a lapse fills the unused slot. */
+/** The lease is stored in two alternating slots of four numbers. A renewal after a lapse fills the unused slot. */
 const SLOTS = 1;
-const SLOT_FIELDS = 3;
+const SLOT_FIELDS = 4;
 const UNTIL = 0;
 const LAPSED_AT = 1;
 const RENEWED_AT = 2;
+const SHARE_KEPT_SINCE = 3;
 const FLOATS = SLOTS + 2 * SLOT_FIELDS;
 
 /**
@@ -105,6 +106,7 @@ export class SharedClock {
       generation,
       lapsedAtMs: numbers[slot + LAPSED_AT]! + offsetMs,
       renewedAtMs: numbers[slot + RENEWED_AT]! + offsetMs,
+      shareKeptSinceMs: numbers[slot + SHARE_KEPT_SINCE]! + offsetMs,
     };
   }
 
@@ -114,7 +116,7 @@ export class SharedClock {
   }
 
   /** Sets the end of the lease in local time, which may be in the past. Only the main thread may call this. */
-  setLease(untilMs: number): void {
+  setLease(untilMs: number, shareKeptSinceMs = Number.POSITIVE_INFINITY): void {
     const generation = this.#generation[0]!;
     const slot = this.#slot(generation);
     const beforeMs = this.#numbers[slot + UNTIL]!;
@@ -128,6 +130,7 @@ export class SharedClock {
     const next = this.#slot(generation + 1);
     this.#numbers[next + LAPSED_AT] = beforeMs;
     this.#numbers[next + RENEWED_AT] = nowMs;
+    this.#numbers[next + SHARE_KEPT_SINCE] = shareKeptSinceMs;
     this.#numbers[next + UNTIL] = untilMs;
     Atomics.store(this.#generation, 0, generation + 1);
   }

@@ -2,7 +2,7 @@
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { assignedIterations, IterationPool } from "../../plan/schedule/iteration-shares.ts";
-import { covers, type Lease, leasedMs } from "../../plan/schedule/lease.ts";
+import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts";
 import { type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
@@ -77,7 +77,10 @@ export class FixedIterationsLoad implements ScenarioLoad {
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
     if (this.isOver(nowMs) || nowMs < this.#span.startMs) return false;
-    if (this.#total === null) this.#begin(lease);
+    if (this.#total === null) {
+      if (this.#awaitsLease(nowMs, lease)) return false;
+      this.#begin(lease);
+    }
     this.#followLease(Math.min(nowMs, this.#span.endMs), lease);
     if (nowMs >= this.#span.endMs) {
       this.#settle();
@@ -127,15 +130,20 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return this.#progress[SETTLED] === 1 || (endMs <= startMs && nowMs >= endMs);
   }
 
+  /** If the lease had lapsed at the start, only its renewal tells whether other agents took over the share. */
+  #awaitsLease(nowMs: number, { untilMs }: Lease): boolean {
+    return untilMs < this.#span.startMs && nowMs < this.#span.endMs && this.#assigned.width > 0;
+  }
+
   /**
-   * Assigns this worker's iterations. An agent without a lease at the scenario's start gets none, because other agents
-   * may have taken over its share. The lease is checked only by the first thread, since a replacement thread may see a
-   * lease that has lapsed and been renewed in the meantime.
+   * Assigns this worker's iterations. It gets none if other agents may have owned its share at the scenario's start.
+   * Only the first thread checks that, since a replacement thread may see a lease that has lapsed and been renewed in
+   * the meantime.
    */
   #begin(lease: Lease): void {
     const { executor } = this.#options;
     const { vus, kind } = executor;
-    if (this.#progress[BEGUN] === 0 && !covers(lease, this.#span.startMs)) this.#assigned = EMPTY_STRIPE;
+    if (this.#progress[BEGUN] === 0 && !ownedShareAt(lease, this.#span.startMs)) this.#assigned = EMPTY_STRIPE;
     this.#progress[BEGUN] = 1;
     this.#total = assignedIterations(executor, this.#assigned);
     const isShared = kind === "shared-iterations";

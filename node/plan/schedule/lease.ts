@@ -8,6 +8,11 @@ export interface Lease {
   /** The latest gap lies between `lapsedAtMs` and `renewedAtMs`. No arrivals in that gap belong to this agent. */
   readonly lapsedAtMs: number;
   readonly renewedAtMs: number;
+  /**
+   * When the lease was renewed, the agent's share had not changed since this time, so no other agent has taken it over
+   * in the gap. It is Infinity if the share was moving.
+   */
+  readonly shareKeptSinceMs: number;
 }
 
 /** A lease that never expires, used for runs with `onMinority: hold`. */
@@ -16,13 +21,17 @@ export const UNBOUNDED: Lease = {
   generation: 0,
   lapsedAtMs: Number.NEGATIVE_INFINITY,
   renewedAtMs: Number.NEGATIVE_INFINITY,
+  shareKeptSinceMs: Number.POSITIVE_INFINITY,
 };
 
-/**
- * Returns true if the lease allowed load at a past instant. Only the latest gap is known, so earlier gaps are ignored.
- */
-export function covers({ untilMs, lapsedAtMs, renewedAtMs }: Lease, atMs: number): boolean {
-  return atMs <= untilMs && (atMs <= lapsedAtMs || atMs >= renewedAtMs);
+/** Returns the end of that part of the latest gap in which other agents may have owned this agent's share. */
+export function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
+  return Math.min(renewedAtMs, shareKeptSinceMs);
+}
+
+/** Returns true if the agent is known to have owned its share at a past instant. Only the latest gap is known. */
+export function ownedShareAt(lease: Lease, atMs: number): boolean {
+  return atMs <= lease.untilMs && (atMs <= lease.lapsedAtMs || atMs >= ownedAgainFromMs(lease));
 }
 
 /** Returns for how long the lease allowed load between two past instants. Only the latest gap is known. */

@@ -2,7 +2,7 @@
 // same position at the same instant, so whatever belongs to a position and an instant can be divided without messages.
 
 import { IterationPool } from "./iteration-shares.ts";
-import type { Lease } from "./lease.ts";
+import { type Lease, ownedAgainFromMs } from "./lease.ts";
 import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
 import { ownedBelow, type Stripe } from "./stripe.ts";
 
@@ -39,10 +39,12 @@ export class Ownership {
 
   /** Notes a lapse of the lease, and returns when the lease ends. It must be called often, since a lease has no history. */
   followLease(): number {
-    const { generation, lapsedAtMs, renewedAtMs, untilMs } = this.#lease();
+    const lease = this.#lease();
+    const { generation, lapsedAtMs, untilMs } = lease;
     if (generation !== this.#generation) {
       const isOnlyGap = generation === this.#generation + 1;
-      this.#gaps.push({ fromMs: isOnlyGap ? lapsedAtMs : this.#leasedUntilMs, toMs: renewedAtMs });
+      const gap = { fromMs: isOnlyGap ? lapsedAtMs : this.#leasedUntilMs, toMs: ownedAgainFromMs(lease) };
+      if (gap.fromMs < gap.toMs) this.#gaps.push(gap);
       this.#generation = generation;
     }
     return (this.#leasedUntilMs = untilMs);

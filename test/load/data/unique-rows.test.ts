@@ -100,8 +100,14 @@ test("a thread takes no row that was released while it had no lease, even if it 
   // From row 900 on, one row is released every 10 ms.
   clock.nowMs = 5_000;
   assert.deepEqual(takeUpTo(1_800), upTo(1_001));
-  lease = { generation: 2, lapsedAtMs: 4_000, renewedAtMs: 4_980, untilMs: 6_000 };
+  lease = { ...UNBOUNDED, generation: 2, lapsedAtMs: 4_000, renewedAtMs: 4_980, untilMs: 6_000 };
   assert.deepEqual(takeUpTo(1_800), [1_398, 1_399, 1_400]);
+});
+
+test("a thread keeps the rows that were released in a lapse if its share has not changed", () => {
+  const lease = { generation: 1, lapsedAtMs: -10, renewedAtMs: 500, untilMs: 1_500, shareKeptSinceMs: -900 };
+  const { takeUpTo } = threadOf(planWith(1_800, reading(constant(1))), { nowMs: 1_000 }, { lease: () => lease });
+  assert.deepEqual(takeUpTo(1_800), upTo(1_001));
 });
 
 test("the VUs of a thread that joins wait for its first rows, and running out is noted once", () => {

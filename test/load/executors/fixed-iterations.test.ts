@@ -263,13 +263,12 @@ test("a share change affects the assigned iterations only before the scenario st
 for (const [what, lease, isAssigned] of [
   ["covers the start", { untilMs: 500, lapsedAtMs: -900, renewedAtMs: -800 }, true],
   ["lapses right after the start", { untilMs: 0, lapsedAtMs: -900, renewedAtMs: -800 }, true],
-  ["lapsed before the start", { untilMs: -1, lapsedAtMs: -900, renewedAtMs: -800 }, false],
   ["lapsed before the start and was renewed after it", { untilMs: 9_000, lapsedAtMs: -1, renewedAtMs: 5 }, false],
   ["lapsed after the start and was renewed", { untilMs: 9_000, lapsedAtMs: 1, renewedAtMs: 8 }, true],
 ] as const) {
   test(`with a lease that ${what}, the worker ${isAssigned ? "runs all of its iterations" : "never gets iterations"}`, () => {
     const { load, turn, end, started, drops, progress } = setUp(shared(2, 4));
-    turn(10, 64, { generation: 1, ...lease });
+    turn(10, 64, { ...UNBOUNDED, generation: 1, ...lease });
     assert.equal(load.isOver(2), !isAssigned);
     turn(20);
     for (const vu of isAssigned ? [0, 1, 0, 1] : []) end(vu);
@@ -281,6 +280,27 @@ for (const [what, lease, isAssigned] of [
   });
 }
 
+const LAPSED = { ...UNBOUNDED, untilMs: -1 };
+
+for (const [what, shareKeptSinceMs, vus] of [
+  ["starts its VUs if it has kept its share", -500, 2],
+  ["gets no iterations if its share has changed since the start", 50, 0],
+]) {
+  test(`a worker without a lease at the start waits for the renewal, and ${what}`, () => {
+    const { load, turn, started } = setUp(shared(2, 4));
+    turn(10, 64, LAPSED);
+    assert.deepEqual([started, load.isOver(10)], [[], false]);
+    turn(100, 64, { generation: 1, untilMs: 1_000, lapsedAtMs: -1, renewedAtMs: 90, shareKeptSinceMs });
+    assert.deepEqual([started.length, load.isOver(100)], [vus, vus === 0]);
+  });
+}
+
+test("a worker whose lease never returns ends with the scenario and claims no iterations", () => {
+  const { load, turn, started, drops } = setUp(shared(2, 4));
+  for (const nowMs of [10, 10_000]) turn(nowMs, 64, LAPSED);
+  assert.deepEqual([started, drops(), load.isOver(10_000)], [[], {}, true]);
+});
+
 for (const taken of [0, 2]) {
   test(`a replacement for a thread that started ${taken} iterations runs the rest, despite a later lease gap`, () => {
     const before = setUp(
@@ -290,7 +310,7 @@ for (const taken of [0, 2]) {
     before.turn(1);
     assert.equal(before.started.length, taken);
     const { turn, end, load, ledger } = setUp(shared(2, 4), gateOf(), before.progress);
-    turn(20, 64, { generation: 1, untilMs: 9_000, lapsedAtMs: Number.NEGATIVE_INFINITY, renewedAtMs: 10 });
+    turn(20, 64, { ...UNBOUNDED, generation: 1, untilMs: 9_000, renewedAtMs: 10 });
     for (let i = taken; i < 4; i++) end(i % 2);
     turn(30);
     const { scheduled, started } = ledger();

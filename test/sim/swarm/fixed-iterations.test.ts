@@ -87,6 +87,7 @@ const EVENTS: readonly (readonly [string, (world: World, ids: readonly string[])
   ["an agent leaves", (world, ids) => world.leave(ids[1]!), false, 0],
   ["an agent crashes", (world, ids) => world.crash(ids[1]!), false, VUS * 5],
   ["a host loses power", (world, ids) => world.unplug(ids[1]!), false, VUS * 5],
+  ["all agents are paused for two seconds", (world, ids) => ids.map((id) => world.pause(id, 2_000)), true, 0],
   ["an agent is paused for three seconds", (world, ids) => world.pause(ids[1]!, 3_000), false, 0],
   ["an agent is paused for fifteen seconds", (world, ids) => world.pause(ids[1]!, 15_000), false, 0],
   [
@@ -117,6 +118,14 @@ describe("fixed iterations are all accounted for and none starts twice when", ()
         if (isComplete) assert.deepEqual([outcome.hits, outcome.summary.iterations.lost], [ITERATIONS, 0]);
       }
     });
+  }
+});
+
+it("an agent whose lease lapses briefly at the start runs all of its fixed iterations", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const outcome = outcomeOf(seed, 3, -1_000, (world, ids) => world.pause(ids[1], 1_050));
+    assertAccounted(outcome, 0);
+    assert.equal(outcome.hits, ITERATIONS, `seed ${seed}`);
   }
 });
 

@@ -33,7 +33,11 @@ export class Timeline {
    * swarm time can jump back when an agent rejoins its lineage.
    */
   at(nowMs: number): AgreedView | null {
-    return (this.#steps.findLast((step) => step.fromMs <= nowMs) ?? this.#steps[0]!).view;
+    return this.stepAt(nowMs).view;
+  }
+
+  stepAt(nowMs: number): Step {
+    return this.#steps.findLast((step) => step.fromMs <= nowMs) ?? this.#steps[0]!;
   }
 
   /** Returns the time of the next planned step, or Infinity if there is none. */
