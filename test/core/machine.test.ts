@@ -311,8 +311,8 @@ describe("the lease of the load threads", () => {
     const swarm = new Swarm();
     const a = swarm.start("a");
     assert.deepEqual(
-      a.effects.filter(({ kind }) => kind === "lease").map(({ untilMs }) => untilMs),
-      [Infinity],
+      a.effects.filter(({ kind }) => kind === "lease"),
+      [{ kind: "lease", untilMs: Infinity, shareKeptSinceMs: 1_700_000_000_000 }],
     );
     swarm.start("b");
     swarm.link("a", "b");

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
-import { createServer } from "node:http";
 import { after, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { startTarget } from "../load/support.ts";
 
 const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
 /** This preloaded module makes the agent throw an uncaught exception on SIGUSR2. */
@@ -102,16 +102,14 @@ describe("an agent", () => {
   });
 
   it("runs its fixed iterations, with their unique rows, after the machine stalled at their start", async () => {
-    const paths = [];
-    await using target = createServer(({ url }, response) => response.end(void paths.push(url)));
-    await once(target.listen(0, "127.0.0.1"), "listening");
+    await using target = await startTarget();
     const first = await agent("pipe");
     const agents = [first, ...(await Promise.all([1, 2].map(() => agent("pipe", [first.listen]))))];
     await until("all are in one swarm", async () => (await statesOf(first.api)).length === 3);
     const ids = ["a", "b", "c", "d", "e", "f"];
     const body = JSON.stringify({
       name: "stalled",
-      target: `http://127.0.0.1:${target.address().port}`,
+      target: target.url,
       start: { delay: "3s" },
       data: { users: { order: "unique", fields: ["id"], rows: ids.map((id) => [id]) } },
       scenarios: {
@@ -131,13 +129,13 @@ describe("an agent", () => {
     await sleep(Date.parse(reply.startsAt) - 1200 - Date.now());
     for (const { child } of agents) child.kill("SIGSTOP");
     await sleep(1700);
-    assert.deepEqual(paths, []);
+    assert.deepEqual(target.seen, []);
     for (const { child } of agents) child.kill("SIGCONT");
     await until("the run has ended", async () => (await summary()).state === "finished");
     const { completed, lost } = (await summary()).iterations;
     for (const { child } of agents) child.kill("SIGKILL");
     assert.deepEqual([completed, lost], [6, 0]);
-    assert.deepEqual(paths.sort(), ids.flatMap((id) => ["/", `/${id}`]).sort());
+    assert.deepEqual(target.seen.toSorted(), ids.flatMap((id) => ["/", `/${id}`]).sort());
   });
 
   it("keeps running when the disk of its log is full", async () => {

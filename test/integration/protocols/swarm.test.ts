@@ -13,7 +13,7 @@ const cases = await Promise.all(names.map(async (name) => [name, (await import(`
 // Each swarm and each server has a listener that ends it when this process exits.
 process.setMaxListeners(50);
 
-// On two cores, more servers and clients that start together would starve the agents until they suspect each other.
+// On two cores, more servers and clients that start together would starve the agents until their leases lapse.
 const CONCURRENT_PROTOCOLS = 4;
 
 describe("protocols on three agents", { concurrency: CONCURRENT_PROTOCOLS }, () => {

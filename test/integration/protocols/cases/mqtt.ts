@@ -104,6 +104,7 @@ export default (swarm: Swarm, rateSwarm: Swarm) => {
     const run = await swarm.publish({ name: "mqtt-idle", target: broker.url, scenarios: { idle } });
     await until(() => broker.log.includes("Received PINGREQ"), "the broker has got a ping");
     await swarm.stop(run);
+    assert.match(broker.log, /New client connected .*, k2,/);
   });
 
   it("reports a refused login and a refused message with their codes", { skip }, async () => {
