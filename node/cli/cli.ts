@@ -34,6 +34,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   report: () => import("./commands/report.ts"),
   compare: () => import("./commands/compare.ts"),
   status: () => import("./commands/status.ts"),
+  console: () => import("./commands/console.ts"),
   stop: () => import("./commands/stop.ts"),
   scale: () => import("./commands/scale.ts"),
   validate: () => import("./commands/validate.ts"),

@@ -45,8 +45,10 @@ export interface RunOptions extends FollowOptions {
 }
 
 export interface PublishOptions extends FollowOptions {
-  /** The API URL of any agent, or several that are tried in order. */
+  /** `k8s://NAMESPACE`, or the API URL of any agent, or several URLs that are tried in order. */
   readonly to?: string | readonly string[];
+  /** The context of the kubeconfig for `k8s://NAMESPACE`. The default is the current one. */
+  readonly kubeContext?: string;
   readonly token?: string;
   readonly tokenFile?: string;
   readonly operatorKey?: string;

@@ -36,6 +36,7 @@ const LAYERS: Record<string, string[]> = {
     "args output",
     ".",
   ],
+  "node/cli/client": ["summary-source.ts", "swarm-source.ts", "kubernetes", "."],
   "node/cli/peers": ["artillery k6 locust", "."],
   "node/loader": [
     "upload",

@@ -33,13 +33,26 @@ export function parseTokens(text: string): ParsedTokens {
   const tokens: Token[] = [];
   const problems: string[] = [];
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
-    const words = line.replace(/(^|\s)#.*/s, "").match(/\S+/g);
+    const words = wordsOf(line);
     if (words === null) continue;
     const read = readLine(words.length === 1 ? [`line-${index + 1}`, ...words] : words, tokens);
     if (typeof read === "string") problems.push(`line ${index + 1} ${read}`);
     else tokens.push(read);
   }
   return { tokens, problems };
+}
+
+/** Returns the valid token of the given name, or else the first one that may change things, or else the first one. */
+export function chooseToken(text: string, preferredName: string): string | null {
+  const { tokens } = parseTokens(text);
+  const chosen =
+    tokens.find(({ name }) => name === preferredName) ?? tokens.find(({ isReadOnly }) => !isReadOnly) ?? tokens[0];
+  const words = text.split(/\r\n?|\n/).flatMap((line) => wordsOf(line) ?? []);
+  return words.find((word) => chosen?.digest.equals(digestOf(word))) ?? null;
+}
+
+function wordsOf(line: string): string[] | null {
+  return line.replace(/(^|\s)#.*/s, "").match(/\S+/g);
 }
 
 function readLine([name, token, ...marks]: readonly string[], earlier: readonly Token[]): Token | string {

@@ -2,7 +2,7 @@
 
 import { INPUTS, REQUEST } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
-import { AGENTS, ENGINE, OPERATOR_KEY, TO, TOKEN_FILE, logLevel } from "./common-options.ts";
+import { AGENTS, ENGINE, KUBE_CONTEXT, OPERATOR_KEY, TO, TOKEN_FILE, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
 
 export const BREAKPOINT = [
@@ -42,8 +42,9 @@ export const BREAKPOINT = [
     value: "TIME",
     help: "pause after a step that failed (default: half a step)",
   },
-  { ...TO, default: null, help: "API URL of an agent whose swarm sends the load (default: this machine)" },
+  { ...TO, default: null, help: "k8s://NAMESPACE or API URL of the swarm that sends the load (default: this machine)" },
   TOKEN_FILE,
+  KUBE_CONTEXT,
   OPERATOR_KEY,
   AGENTS,
   {

@@ -80,6 +80,7 @@ export const COMMAND_SPECS = {
         "loadswarm publish script.js --to https://load.example.com --token-file token",
         "Run a k6 script on a team's swarm.",
       ],
+      ["loadswarm publish plan.yaml --to k8s://loadswarm", "Run a plan on the swarm in a Kubernetes namespace."],
     ],
     flagsOnly: LOAD,
     options: [
@@ -149,6 +150,25 @@ export const COMMAND_SPECS = {
     ],
   },
   status: { summary: "show the members of a swarm and its runs", positionals: [], options: [...CLIENT, JSON_FLAG] },
+  console: {
+    summary: "open the console of a swarm in the browser, through any agent that responds",
+    positionals: [],
+    examples: [["loadswarm console --to k8s://loadswarm", "Open the console of the swarm in a Kubernetes namespace."]],
+    options: [
+      ...CLIENT,
+      {
+        name: "port",
+        type: "integer",
+        default: 0,
+        min: 0,
+        max: 65_535,
+        value: "PORT",
+        help: "serve the console on this port of 127.0.0.1; 0 picks a free port",
+        flagOnly: true,
+      },
+      { name: "no-browser", type: "boolean", default: false, help: "only print the address, also at a terminal" },
+    ],
+  },
   stop: {
     summary: "stop one run, or all runs",
     positionals: [{ name: "RUN", required: false }],

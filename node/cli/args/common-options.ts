@@ -10,7 +10,7 @@ export const TO = {
   type: "urls",
   default: `http://${API_DEFAULT}`,
   value: "URL",
-  help: "API URL of any agent; several comma-separated URLs are tried in order",
+  help: "k8s://NAMESPACE, or the API URL of any agent; several comma-separated URLs are tried in order",
 } as const satisfies OptionSpec;
 export const TOKEN_FILE = {
   name: "token-file",
@@ -18,6 +18,13 @@ export const TOKEN_FILE = {
   default: null,
   value: "FILE",
   help: "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
+} as const satisfies OptionSpec;
+export const KUBE_CONTEXT = {
+  name: "kube-context",
+  type: "string",
+  default: null,
+  value: "NAME",
+  help: "context of the kubeconfig for --to k8s://NAMESPACE (default: the current one)",
 } as const satisfies OptionSpec;
 export const OPERATOR_KEY = {
   name: "operator-key",
@@ -35,7 +42,7 @@ export const AGENTS = {
   value: "N",
   help: "number of agents to start, each in its own process",
 } as const satisfies OptionSpec;
-export const CLIENT = [TO, TOKEN_FILE] as const satisfies readonly OptionSpec[];
+export const CLIENT = [TO, TOKEN_FILE, KUBE_CONTEXT] as const satisfies readonly OptionSpec[];
 export const SECRETS_DIR = {
   name: "secrets-dir",
   type: "string",

@@ -5,12 +5,15 @@ import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { Diagnostic } from "../../plan/types.ts";
-import { whileAlive } from "./liveness-timeout.ts";
+import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
+import { type Timeout, whileAlive } from "./liveness-timeout.ts";
 
 /**
  * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
  */
 const TIMEOUT_MS = 3000;
+/** A probe may share a slow link with an upload. A shorter timeout would end such uploads, and a longer one would delay a failover. */
+const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
 /**
  * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
  */
@@ -83,47 +86,67 @@ export class UnavailableError extends LoadswarmError {
   }
 }
 
+/** No HTTP response arrived, so the agent or the way to it may be gone. */
+export class SilenceError extends LoadswarmError {
+  constructor(endpoint: Pick<Endpoint, "name" | "hint">, reason: string, cause?: unknown) {
+    const { message, hint } = unreachable(endpoint, reason);
+    super("UNREACHABLE", message, hint, cause);
+  }
+}
+
 export interface Call {
-  readonly method: "GET" | "POST" | "PUT" | "PATCH";
+  readonly method: string;
   /** The path is relative to the agent's origin, for example `/api/v1/runs`. */
   readonly path: string;
   readonly body?: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
   /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
   readonly isGathered?: true;
-  /** The client waits this long whether or not the agent responds to probes, which an upload may crowd out. */
+  /** The client waits this long, and probes only over a second route, because an upload may crowd probes out. */
   readonly timeoutMs?: number;
 }
 
+export interface RawResponse {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: Buffer;
+}
+
+/** Sends a request to an agent and returns the whole response, whatever its status. @throws SilenceError */
+export async function exchange(endpoint: Endpoint, request: Call): Promise<RawResponse> {
+  const { method, path, body, headers = {}, timeoutMs = TIMEOUT_MS } = request;
+  const timeout = timeoutOf(endpoint, request);
+  try {
+    const response = await fetchFrom(endpoint, path, {
+      method,
+      headers,
+      ...(body === undefined ? {} : { body: typeof body === "string" ? body : unshared(body) }),
+      signal: timeout.signal,
+    });
+    return { status: response.status, headers: response.headers, body: await boundedBody(response) };
+  } catch (error) {
+    throw new SilenceError(endpoint, reasonOf(error, timeoutMs), error);
+  } finally {
+    timeout.end();
+  }
+}
+
+function timeoutOf(endpoint: Endpoint, { isGathered, timeoutMs }: Call): Timeout {
+  if (isGathered) return whileAlive(async () => endpoint, TIMEOUT_MS);
+  if (timeoutMs !== undefined && endpoint.secondRoute !== undefined)
+    return whileAlive(endpoint.secondRoute, TRANSFER_PROBE_TIMEOUT_MS, timeoutMs);
+  return { signal: AbortSignal.timeout(timeoutMs ?? TIMEOUT_MS), end: () => undefined };
+}
+
 /**
- * Sends a request to the agent at the origin `base` and returns the JSON response.
+ * Sends a request to an agent, which may be given by its origin, and returns the JSON response.
  * @throws LoadswarmError UNREACHABLE if there is no response or it is not from an agent; RefusedError for a 4xx status.
  */
-export async function call(
-  base: string,
-  { method, path, body, headers, isGathered, timeoutMs = TIMEOUT_MS }: Call,
-): Promise<Record<string, unknown>> {
-  let status: number;
-  let text: string;
-  const liveness = isGathered
-    ? whileAlive(base, TIMEOUT_MS)
-    : { signal: AbortSignal.timeout(timeoutMs), end: () => undefined };
-  try {
-    const response = await fetch(base + path, {
-      method,
-      ...(headers === undefined ? {} : { headers }),
-      ...(body === undefined ? {} : { body: typeof body === "string" ? body : unshared(body) }),
-      redirect: "error",
-      signal: liveness.signal,
-    });
-    status = response.status;
-    text = await boundedText(response);
-  } catch (error) {
-    throw unreachable(base, reasonOf(error, timeoutMs), error);
-  } finally {
-    liveness.end();
-  }
-  const json = parseObject(text);
+export async function call(agent: string | Endpoint, request: Call): Promise<Record<string, unknown>> {
+  const endpoint = typeof agent === "string" ? endpointAt(agent, null) : agent;
+  const base = endpoint.name;
+  const { status, body } = await exchange(endpoint, request);
+  const json = parseObject(body.toString("utf8"));
   if (status >= 200 && status < 300 && json !== null) return json;
   if (status >= 400 && status < 500 && typeof json?.["error"] === "string") {
     throw new RefusedError(base, status, json["error"], json["hint"], diagnosticsOf(json["faults"]));
@@ -131,7 +154,7 @@ export async function call(
   if (json?.["code"] === "UNREACHABLE") throw new UnavailableError(base, json["error"], json["hint"]);
   const detail = typeof json?.["error"] === "string" ? `: ${printable(json["error"])}` : "";
   throw unreachable(
-    base,
+    endpoint,
     json === null ? `HTTP ${status} from a server that is not an agent` : `HTTP ${status}${detail}`,
   );
 }
@@ -177,9 +200,11 @@ export async function fetchRuns(
   return (runs as RunEntry[]).filter(({ archived }) => withStored || !archived);
 }
 
-export function unreachable(base: string, reason: string, cause?: unknown): LoadswarmError {
-  const hint = "Is an agent running there? Start one with `loadswarm agent`, or choose another one with --to URL.";
-  return new LoadswarmError("UNREACHABLE", `cannot reach an agent at ${base} (${reason})`, hint, cause);
+const NO_AGENT_HINT =
+  "Is an agent running there? Start one with `loadswarm agent`, or choose another one with --to URL.";
+
+function unreachable({ name, hint = NO_AGENT_HINT }: Pick<Endpoint, "name" | "hint">, reason: string): LoadswarmError {
+  return new LoadswarmError("UNREACHABLE", `cannot reach an agent at ${name} (${reason})`, hint);
 }
 
 const UNTRUSTED = "its certificate is not trusted; name the file of its CA in NODE_EXTRA_CA_CERTS";
@@ -205,7 +230,7 @@ function reasonOf(error: unknown, timeoutMs: number): string {
   return REASONS[code] ?? (cause.message || code);
 }
 
-async function boundedText(response: Response): Promise<string> {
+async function boundedBody(response: Response): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
   for await (const chunk of response.body ?? []) {
@@ -213,7 +238,7 @@ async function boundedText(response: Response): Promise<string> {
     if (sizeBytes > MAX_RESPONSE_BYTES) throw new Error("the response is too large");
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString("utf8");
+  return Buffer.concat(chunks);
 }
 
 function parseObject(text: string): Record<string, unknown> | null {

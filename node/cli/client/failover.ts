@@ -2,7 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { type Call, call, RefusedError, UnavailableError } from "./client.ts";
+import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
+import { type Directory, type Endpoint, endpointAt } from "./endpoint.ts";
 
 /** The client refreshes its list of agents at this interval. */
 const REFRESH_MS = 5000;
@@ -21,7 +22,7 @@ export interface FailoverOptions {
   readonly token?: string | null;
   /** The client gives up when no known agent has responded for this long. */
   readonly giveUpMs?: number;
-  /** The client calls this once per failover, with the old origin, the new origin and the reason. */
+  /** The client calls this once per failover, with the old agent, the new agent and the reason. */
   readonly onMoved?: (from: string, to: string, why: LoadswarmError) => void;
   /** The client calls this when it starts to repeat a request that no known agent has served. */
   readonly onRetrying?: (why: LoadswarmError, giveUpMs: number) => void;
@@ -34,21 +35,27 @@ export class FailoverClient {
   isOutOfReach = false;
   readonly #giveUpMs: number;
   readonly #options: FailoverOptions;
-  /** The origins are tried in this order. The first one is the current agent. */
+  readonly #openDirectory: (() => Promise<Directory>) | null;
+  #directory: Promise<Directory> | undefined;
+  /** These origins, or names of the directory, are tried in this order. The first one is the current agent. */
   #known: string[];
+  /** This is set while the current agent has not responded to its last request. */
+  #silence: SilenceError | null = null;
   #hasResponded = false;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(origins: readonly string[], options: FailoverOptions = {}) {
-    if (origins.length === 0) {
+  /** `agents` has the origins of agents, or opens a directory of them on the first request. */
+  constructor(agents: readonly string[] | (() => Promise<Directory>), options: FailoverOptions = {}) {
+    if (typeof agents !== "function" && agents.length === 0) {
       throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
     }
-    this.#known = [...origins];
+    this.#openDirectory = typeof agents === "function" ? agents : null;
+    this.#known = typeof agents === "function" ? [] : [...agents];
     this.#giveUpMs = options.giveUpMs ?? 30_000;
     this.#options = options;
   }
 
-  /** Returns the origin of the agent that the client currently uses. */
+  /** Returns the origin or the name of the agent that the client currently uses. */
   get current(): string {
     return this.#known[0]!;
   }
@@ -61,10 +68,8 @@ export class FailoverClient {
   async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
     const sinceMs = performance.now();
     for (let round = 0; ; round++) {
-      const outcome = await this.#round(request);
+      const outcome = await this.#round((endpoint) => call(endpoint, request), isWorthAnotherAgent);
       if ("response" in outcome) {
-        this.#hasResponded = true;
-        this.isOutOfReach = false;
         await this.#refreshAgents();
         return outcome.response;
       }
@@ -87,31 +92,42 @@ export class FailoverClient {
     }
   }
 
-  /** Sends a request to one agent, without failing over. Throws the same errors as `call` in client.ts. */
-  once(request: Call, origin = this.current): Promise<Record<string, unknown>> {
-    const { token = null } = this.#options;
-    return call(
-      origin,
-      token === null ? request : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } },
-    );
+  /** Sends a request to the current agent, without failing over. Throws the same errors as `call` in client.ts. */
+  async once(request: Call): Promise<Record<string, unknown>> {
+    return call(await this.#open(this.#known[0] ?? (await this.#list())[0]!), request);
+  }
+
+  /**
+   * Calls `send` with each known agent in turn until one responds at all. Unlike `call`, this makes one round, and takes
+   * any response as final. @throws what `send` throws; LoadswarmError UNREACHABLE
+   */
+  async firstResponse<T>(send: (endpoint: Endpoint) => Promise<T>): Promise<T> {
+    const outcome = await this.#round(send, (error) => error instanceof SilenceError);
+    if ("error" in outcome) throw outcome.error;
+    await this.#refreshAgents();
+    return outcome.response;
   }
 
   /** Tries each known agent once and returns the first response, or else the error that explains most. */
-  async #round(request: Call): Promise<{ response: Record<string, unknown> } | { error: LoadswarmError }> {
-    const before = this.current;
+  async #round<T>(
+    send: (endpoint: Endpoint) => Promise<T>,
+    goesOn: typeof isWorthAnotherAgent,
+  ): Promise<{ response: T } | { error: LoadswarmError }> {
     const errors: LoadswarmError[] = [];
-    for (const origin of this.#known) {
+    for await (const agent of this.#candidates(errors)) {
+      let endpoint: Endpoint | undefined;
       try {
-        const response = await this.once(request, origin);
-        if (origin !== before) this.#moveTo(origin, errors[0]!);
+        const response = await send((endpoint = await this.#open(agent)));
+        if (agent !== this.current) this.#moveTo(agent, errors[0]);
+        [this.#hasResponded, this.isOutOfReach, this.#silence] = [true, false, null];
         return { response };
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
-        // A 404 is not final after a failover, because an agent that has just joined may not know the run yet. Behind a
-        // forwarded port, such an agent may even appear at the same address.
-        const unknownYet =
-          error instanceof RefusedError && error.status === 404 && (origin !== before || this.#hasResponded);
-        if (error instanceof RefusedError && !unknownYet) throw error;
+        if (!goesOn(error, errors.length === 0 && !this.#hasResponded)) throw error;
+        if (error instanceof SilenceError) {
+          endpoint?.close?.();
+          if (agent === this.current) this.#silence ??= error;
+        }
         errors.push(error);
         this.failures++;
         this.isOutOfReach = true;
@@ -121,16 +137,44 @@ export class FailoverClient {
     return { error: errors.find(isResponse) ?? errors[0]! };
   }
 
-  #moveTo(origin: string, why: LoadswarmError): void {
-    const from = this.current;
-    this.#known = [origin, ...this.#known.filter((each) => each !== origin)];
+  /** Yields the agents of one round. A directory is asked only if the current agent fails, and may add to `errors`. */
+  async *#candidates(errors: LoadswarmError[]): AsyncGenerator<string> {
+    if (this.#openDirectory === null) return yield* this.#known;
+    if (this.#known.length > 0 && this.#silence === null) yield this.current;
+    try {
+      yield* await this.#list();
+    } catch (error) {
+      if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
+      // This says more than the silence of a pod that is gone.
+      errors.unshift(error);
+      this.isOutOfReach = true;
+    }
+  }
+
+  async #list(): Promise<readonly string[]> {
+    const listed = await (await (this.#directory ??= this.#openDirectory!())).list();
+    this.#known = [...new Set([...this.#known.slice(0, 1), ...listed])];
+    return listed;
+  }
+
+  async #open(agent: string): Promise<Endpoint> {
+    return (await this.#directory)?.open(agent) ?? endpointAt(agent, this.#options.token ?? null);
+  }
+
+  /** `error` is undefined if another request has found the current agent to be silent. */
+  #moveTo(agent: string, error: LoadswarmError | undefined): void {
+    const [from, why] = [this.current, this.#silence ?? error];
+    // A request that was slow, and was served by the previous agent, is no reason to go back there.
+    if (why === undefined) return;
+    this.#known = [agent, ...this.#known.filter((each) => each !== agent)];
     this.#refreshedAtMs = Number.NEGATIVE_INFINITY;
-    this.#options.onMoved?.(from, origin, why);
+    this.#options.onMoved?.(from, agent, why);
   }
 
   /** Refreshes the list of agents. A failure is ignored, because the next request will detect a dead agent. */
   async #refreshAgents(): Promise<void> {
-    if (typeof this.#options.token === "string" || performance.now() - this.#refreshedAtMs < REFRESH_MS) return;
+    if (this.#openDirectory !== null || typeof this.#options.token === "string") return;
+    if (performance.now() - this.#refreshedAtMs < REFRESH_MS) return;
     this.#refreshedAtMs = performance.now();
     try {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });
@@ -146,6 +190,14 @@ export class FailoverClient {
       if (!(error instanceof LoadswarmError)) throw error;
     }
   }
+}
+
+/**
+ * A 404 is not final after a failover, because an agent that has just joined may not know the run yet. Behind a
+ * forwarded port, such an agent may even appear at the same address.
+ */
+function isWorthAnotherAgent(error: LoadswarmError, isFirstContact: boolean): boolean {
+  return error instanceof RefusedError ? error.status === 404 && !isFirstContact : error.code === "UNREACHABLE";
 }
 
 /** Returns true if an agent gave this error as its reason, which says more than the silence of another. */

@@ -1,4 +1,6 @@
-// Provides the timeout for requests that an agent can respond to only after it has queried its whole swarm.
+// Provides the timeout for requests that take long, such as those for which an agent queries its whole swarm.
+
+import { type Endpoint, fetchFrom } from "./endpoint.ts";
 
 const PROBE_EVERY_MS = 1000;
 /** The overall limit is twice the time that a gather takes at the highest round-trip time that a swarm supports. */
@@ -9,19 +11,21 @@ export interface Timeout {
   end(): void;
 }
 
-/** Returns a signal that aborts when the agent at `base` fails to respond to a liveness probe within `timeoutMs`. */
-export function whileAlive(base: string, timeoutMs: number): Timeout {
+/** Returns a signal that aborts after `maxMs`, or when the agent fails to respond to a liveness probe within `timeoutMs`. */
+export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, maxMs = MAX_MS): Timeout {
   const controller = new AbortController();
   const sinceMs = performance.now();
   const probe = async (): Promise<void> => {
-    if (performance.now() - sinceMs > MAX_MS) {
-      return controller.abort(new Error(`the agent is alive, but has not sent its response within ${MAX_MS / 1000} s`));
+    if (performance.now() - sinceMs > maxMs) {
+      const seconds = Math.round(maxMs / 1000);
+      return controller.abort(new Error(`the agent is alive, but has not sent its response within ${seconds} s`));
     }
     try {
-      const response = await fetch(`${base}/livez`, { redirect: "error", signal: AbortSignal.timeout(timeoutMs) });
+      const response = await fetchFrom(await route(), "/livez", { signal: AbortSignal.timeout(timeoutMs) });
       await response.body?.cancel();
     } catch (error) {
-      controller.abort(error);
+      const isLate = error instanceof Error && error.name === "TimeoutError";
+      controller.abort(isLate ? new Error(`no response within ${timeoutMs / 1000} s`) : error);
     }
   };
   const timer = setInterval(probe, PROBE_EVERY_MS);

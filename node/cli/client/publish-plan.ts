@@ -89,7 +89,7 @@ async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPla
 }
 
 /** An agent responds when its peers have the files too. This allows for a link of 100 kB per second. */
-function transferMs(sizeBytes: number): number {
+export function transferMs(sizeBytes: number): number {
   return 15_000 + Math.ceil(sizeBytes / 100);
 }
 

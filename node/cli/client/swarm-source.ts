@@ -3,8 +3,10 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { SamplePage } from "../../metrics/samples/page.ts";
 import type { Io } from "../io.ts";
+import { warn } from "../warnings.ts";
 import {
   type Call,
+  call,
   fetchMembers,
   fetchRuns,
   fetchSummary,
@@ -12,7 +14,7 @@ import {
   runPath,
   UnavailableError,
 } from "./client.ts";
-import { FailoverClient } from "./failover.ts";
+import { FailoverClient, type FailoverOptions } from "./failover.ts";
 import type { RunSource } from "./follow.ts";
 import type { LogPage } from "./script-log.ts";
 import { type ClientValues, tokenOf } from "./token.ts";
@@ -21,14 +23,25 @@ import { type ClientValues, tokenOf } from "./token.ts";
 const SAMPLES_TIMEOUT_MS = 15_000;
 
 /** Creates the client of a command that makes a few requests. */
-export function clientOf(values: ClientValues, io: Io): FailoverClient {
-  return new FailoverClient(values.to, { token: tokenOf(values, io) });
+export function clientOf(values: ClientValues, io: Io, options: FailoverOptions = {}): FailoverClient {
+  const token = tokenOf(values, io);
+  const address = values.to.find((each) => each.startsWith("k8s://"));
+  const context = values["kube-context"];
+  if (address === undefined) {
+    if (context !== null) warn("--kube-context has no effect without --to k8s://NAMESPACE", io);
+    return new FailoverClient(values.to, { ...options, token });
+  }
+  if (values.to.length > 1) {
+    const hint = "It stands for all agents of that swarm, so give it alone.";
+    throw new LoadswarmError("USAGE", `--to ${address} cannot be combined with other addresses`, hint);
+  }
+  const open = async () => (await import("./kubernetes/pod-directory.ts")).podDirectory(address, context, token, io);
+  return new FailoverClient(open, options);
 }
 
 /** Creates a client that notifies the user when it fails over to another agent, or finds none. */
 export function watchingClient(values: ClientValues, io: Io, note: (text: string) => void): FailoverClient {
-  return new FailoverClient(values.to, {
-    token: tokenOf(values, io),
+  return clientOf(values, io, {
     onMoved: (from, to, why) => {
       const problem = why instanceof UnavailableError ? why.message : `agent at ${from} is gone: ${why.message}`;
       note(`${problem}; continuing with ${to}`);
@@ -40,6 +53,8 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
 /** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
+  // An agent's error about one member's samples is final, because every other agent would ask the same member.
+  const sampler = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   let hasLogs = true;
   return {
     run,
@@ -57,12 +72,11 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       }
     },
     plan,
-    // The polls of the summary find another agent if this one is gone.
     samples: {
-      members: async () => (await fetchMembers((request) => client.once(request))).members,
+      members: async () => (await fetchMembers(sampler)).members,
       async read(member, after, isOver) {
         const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
-        return (await client.once({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS })) as unknown as SamplePage;
+        return (await sampler({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS })) as unknown as SamplePage;
       },
     },
     async setupData() {

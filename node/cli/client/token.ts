@@ -11,10 +11,14 @@ const HINT = "A token file holds one token, or one line of the agent's --api-tok
 export interface ClientValues {
   readonly to: readonly string[];
   readonly "token-file": string | null;
+  readonly "kube-context": string | null;
 }
 
 /** Returns the token of --token-file or LOADSWARM_TOKEN, or null if neither is set. Errors never show it. */
-export function tokenOf({ to, "token-file": file }: ClientValues, io: Pick<Io, "env" | "stderr">): string | null {
+export function tokenOf(
+  { to, "token-file": file }: Omit<ClientValues, "kube-context">,
+  io: Pick<Io, "env" | "stderr">,
+): string | null {
   const text = file === null ? io.env["LOADSWARM_TOKEN"] : readText(file, MAX_FILE_BYTES, HINT, `token file ${file}`);
   if (text === undefined || (text === "" && file === null)) return null;
   const lines = text.split(/\r\n?|\n/).filter((line) => !/^\s*(#|$)/.test(line));

@@ -45,6 +45,8 @@ export type Values<T extends { readonly options: readonly OptionSpec[] }> = {
   readonly [O in T["options"][number] as O["name"]]: ValueOf<O>;
 };
 
+/** A namespace is a DNS label. The name of a workload or a pod may follow it. */
+const IN_KUBERNETES = /^[kK]8[sS]:\/\/([a-z\d](?:[a-z\d-]{0,61}[a-z\d])?(?:\/[a-z\d][a-z\d.-]*)?)\/?$/;
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
 
 /** Parses the value of an option. `source` names the flag, variable or file to mention in errors. */
@@ -66,8 +68,13 @@ export function parseOption(spec: OptionSpec, text: string, source: string, code
     }
     case "urls":
       return split(text).map((each) => {
+        if (/^(k8s|kube|kubernetes):(?!\d+$)/i.test(each)) {
+          const [, place] = IN_KUBERNETES.exec(each) ?? [];
+          if (place === undefined) throw wrong("k8s://NAMESPACE, with the name of a namespace in lower case");
+          return `k8s://${place}`;
+        }
         const url = URL.parse(each.includes("://") ? each : `http://${each}`);
-        if (url === null || !/^https?:$/.test(url.protocol)) throw wrong("an http URL");
+        if (url === null || !/^https?:$/.test(url.protocol)) throw wrong("an http URL or k8s://NAMESPACE");
         return url.origin;
       });
     case "boolean":
