@@ -2,12 +2,13 @@
 // Each figure is the requests that nginx counted, divided by the CPU time of the whole command with its child processes.
 
 import { parseArgs } from "node:util";
+import { installedCommand } from "./installed.ts";
 import { measure } from "./peers/measure.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
-import { findTool, LAUNCHER } from "./peers/tools.ts";
+import { findTool } from "./peers/tools.ts";
 
 const GOAL = 5;
 /** With ten requests each, Artillery keeps up with this many users a second on one core. */
@@ -41,7 +42,10 @@ export async function run(args: string[]): Promise<boolean> {
   const { values } = parseArgs({ args, options });
   const artillery = findTool({ binary: "artillery" });
   if (artillery === null) throw new Error("Artillery is not installed: bench/peers/install.sh artillery");
-  const commands = { loadswarm: [LAUNCHER, "artillery", "run", "--workers", "1"], artillery: [artillery, "run"] };
+  const commands = {
+    loadswarm: [...installedCommand(), "artillery", "run", "--workers", "1"],
+    artillery: [artillery, "run"],
+  };
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);

@@ -25,9 +25,9 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET and a three-step flow.
               --rounds 5  --seconds 10
-  scripts     Compare a script with real k6 in the memory of 10,000 VUs, the time until its first request, and the
-              requests per CPU-second with --out json.
-              --only memory,start,out
+  scripts     Compare a script with real k6 in the memory of 10,000 VUs and in requests per CPU-second with
+              --out json.
+              --only memory,out
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
   steady      Check counts and pacing at a constant rate against nginx's log.
@@ -40,7 +40,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
-  start [COMMAND]  Measure the time from \`run URL\` to its first request, for this checkout or an installed command.
+  start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
   artillery   Compare an Artillery file that has a processor with real Artillery.

@@ -1,21 +1,20 @@
-// Implements `npm run bench -- scripts`, which compares a script's memory, start and JSON output under loadswarm and under real k6.
+// Implements `npm run bench -- scripts`, which compares a script's memory and JSON output with those under real k6.
 // The two take turns against one nginx, and each figure covers the whole command with its child processes.
 
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { installedCommand } from "./installed.ts";
 import { GET_AND_CHECK, IMPORTS } from "./peers/k6-sources.ts";
 import { measure } from "./peers/measure.ts";
-import { cores, type Pin, pinSelfToTargetCore } from "./peers/pin.ts";
+import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
-import { k6Path, LAUNCHER } from "./peers/tools.ts";
+import { k6Path } from "./peers/tools.ts";
 
 const TIMEOUT_MS = 180_000;
 const MAX_MEMORY_SHARE = 0.25;
-const MAX_FIRST_REQUEST_MS = 1000;
-const STARTS = 5;
 const MANY_VUS = 10_000;
 const MIN_OUTPUT_RATIO = 3;
 /** Each tool writes about 3 kB for each request, so its file has about a gigabyte. */
@@ -35,7 +34,6 @@ const TOOLS: readonly Tool[] = ["loadswarm", "k6"];
 interface Bench {
   readonly k6: string;
   readonly target: Target;
-  readonly targetPin: Pin;
   /** The tools run on these cores, as `taskset` lists them. The list is empty if nothing can be pinned. */
   readonly cores: string;
 }
@@ -48,14 +46,13 @@ export async function runScripts(only?: string): Promise<boolean> {
   const bench = {
     k6,
     target: await Target.start(pins.target),
-    targetPin: pins.target,
     cores: String(pins.generator ?? ""),
   };
   try {
     // The first start fills loadswarm's compile cache and the page cache.
     for (const tool of TOOLS) await run(bench, tool, GET_AND_CHECK, ["--iterations", "1"]);
     let isMet = true;
-    for (const [name, compare] of Object.entries({ memory: compareMemory, start: compareStart, out: compareOutput }))
+    for (const [name, compare] of Object.entries({ memory: compareMemory, out: compareOutput }))
       if (only === undefined || only.split(",").includes(name)) isMet = (await compare(bench)) && isMet;
     return isMet;
   } finally {
@@ -64,22 +61,24 @@ export async function runScripts(only?: string): Promise<boolean> {
 }
 
 /** Returns the cost of a run, and the number of requests that the target counted. */
-async function run(bench: Bench, tool: Tool, source: string, flags: string[], base = bench.target.urls.plain) {
+async function run(bench: Bench, tool: Tool, source: string, flags: string[]) {
   const { target } = bench;
   const file = write(target.folder, "script.js", source);
-  const start = tool === "k6" ? [bench.k6, "run", "--quiet", "--no-usage-report"] : [LAUNCHER, "run", "--workers", "1"];
-  const argv = ["taskset", "-c", bench.cores, ...start, "-e", `BASE=${base}`, ...flags, file].slice(
+  const start =
+    tool === "k6"
+      ? [bench.k6, "run", "--quiet", "--no-usage-report"]
+      : [...installedCommand(), "run", "--workers", "1"];
+  const argv = ["taskset", "-c", bench.cores, ...start, "-e", `BASE=${target.urls.plain}`, ...flags, file].slice(
     bench.cores === "" ? 3 : 0,
   );
   const before = await target.counted();
-  const startedAtMs = Date.now();
   // The processes are summed at each instant, because the one that compiles a script has exited before the load starts.
   let residentMB = 0;
   const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
   const cost = await measure({ argv, cwd: target.folder }, TIMEOUT_MS, { onMemory });
   const requests = (await target.counted()) - before - 1;
   if (cost.exitCode !== 0 || requests === 0) throw new Error(`${tool} exited with ${cost.exitCode}: ${cost.output}`);
-  return { ...cost, residentMB, requests, startedAtMs };
+  return { ...cost, residentMB, requests };
 }
 
 /** Measures each tool in each round, and lets the tool that went second go first in the next one. */
@@ -112,18 +111,6 @@ async function compareMemory(bench: Bench): Promise<boolean> {
   const verdict = `${share.toFixed(2)} x, goal at most ${MAX_MEMORY_SHARE} x`;
   const title = `${MANY_VUS.toLocaleString("en-US")} VUs`;
   return report(title, "MB at the peak", figures, verdict, share <= MAX_MEMORY_SHARE);
-}
-
-/** The command may use both cores here, as it would on a user's machine. */
-async function compareStart(bench: Bench): Promise<boolean> {
-  const { target, targetPin } = bench;
-  const wide = targetPin === null ? bench : { ...bench, cores: `${targetPin},${bench.cores}` };
-  const figures = await inTurns(STARTS, async (tool) => {
-    const { startedAtMs } = await run(wide, tool, GET_AND_CHECK, ["--iterations", "1"], target.urls.logged);
-    return target.takeLog()[0]! * 1000 - startedAtMs;
-  });
-  const isMet = median(figures.loadswarm) < MAX_FIRST_REQUEST_MS;
-  return report("first request", "ms after the command", figures, `goal under ${MAX_FIRST_REQUEST_MS} ms`, isMet);
 }
 
 /** A figure counts only if the file has a sample for every request that the target counted. */

@@ -2,16 +2,14 @@
 
 import { readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { MALLOC } from "../../node/cli/heap.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { installedCommand } from "../installed.ts";
 import { positive } from "../peers/command.ts";
 import { type Cost, type Listener, measure } from "../peers/measure.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { write } from "../peers/scripts.ts";
 import { Target } from "../peers/target.ts";
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const GRACE_MS = 60_000;
 
 export interface Steady {
@@ -64,11 +62,16 @@ export async function runFile(args: readonly string[], seconds: number, options:
   const { folder } = options.target;
   const json = join(folder, "summary.json");
   rmSync(json, { force: true });
-  const node = [process.execPath, ...(options.nodeFlags ?? []), join(ROOT, "node/main.ts")];
-  const argv = pinned(options.pin, [...node, "run", ...args, "--workers", "1", "--json", json]);
-  // The launcher sets the same variables.
-  const env = { NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node"), ...MALLOC };
-  const cost = await measure({ argv, env, cwd: folder }, seconds * 1000 + GRACE_MS, options);
+  const argv = pinned(options.pin, [
+    ...installedCommand(options.nodeFlags),
+    "run",
+    ...args,
+    "--workers",
+    "1",
+    "--json",
+    json,
+  ]);
+  const cost = await measure({ argv, cwd: folder }, seconds * 1000 + GRACE_MS, options);
   try {
     return { summary: JSON.parse(readFileSync(json, "utf8")) as Summary, cost };
   } catch (cause) {

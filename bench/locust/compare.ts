@@ -4,12 +4,12 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { installedCommand } from "../installed.ts";
 import { measure } from "../peers/measure.ts";
 import { Target } from "../peers/target.ts";
 
 const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
-const LAUNCHER = join(import.meta.dirname, "../../node/package/launcher.mjs");
-const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [process.execPath, LAUNCHER, "locust"] };
+const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [...installedCommand(), "locust"] };
 /** Requests count only after this time, because starting is measured separately. */
 const WARMUP_SECONDS = 2;
 const WAITING_USERS = 10_000;

@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { installedCommand } from "../installed.ts";
 import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
@@ -30,7 +31,6 @@ export interface Tool {
   readonly versionArgs?: readonly string[];
 }
 
-export const LAUNCHER = fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url));
 const INSTALL = fileURLToPath(new URL("install.sh", import.meta.url));
 const PLACES = [join(process.env["LOADSWARM_BENCH"] ?? join(homedir(), ".cache/loadswarm-bench"), "bin")];
 const OPEN_RATE = 20_000;
@@ -52,7 +52,7 @@ const OURS: Tool = {
   command: (task) => {
     const isScript = task.workload.startsWith("script-");
     const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
-    return [LAUNCHER, "run", "--workers", "1", ...source];
+    return [...installedCommand(), "run", "--workers", "1", ...source];
   },
 };
 

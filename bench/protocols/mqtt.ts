@@ -7,10 +7,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { installedCommand } from "../installed.ts";
 import { measure } from "../peers/measure.ts";
 
-const LOADSWARM = fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url));
 const CONNECTIONS = 10_000;
 const GOAL_MB = 250;
 const TIMEOUT_MS = 180_000;
@@ -33,7 +32,7 @@ export async function run(): Promise<boolean> {
   writeFileSync(join(cwd, "idle.json"), JSON.stringify({ name: "idle", target, scenarios: { idle } }));
   try {
     const onMemory = (nowMB: number): void => void (peakMB = Math.max(peakMB, nowMB));
-    const argv = [LOADSWARM, "run", "--workers", "1", "idle.json"];
+    const argv = [...installedCommand(), "run", "--workers", "1", "idle.json"];
     const { exitCode, output } = await measure({ argv, cwd }, TIMEOUT_MS, { onMemory });
     if (mostOpen === 0) throw new Error(`loadswarm exited with ${exitCode}: ${output}`);
   } finally {

@@ -9,8 +9,8 @@ import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { installedCommand } from "../installed.ts";
 import { positive } from "../peers/command.ts";
 import { measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
@@ -18,7 +18,7 @@ import { median } from "../peers/results.ts";
 import { k6Path } from "../peers/tools.ts";
 
 const require = createRequire(import.meta.url);
-const LOADSWARM = [fileURLToPath(new URL("../../node/loadswarm.sh", import.meta.url)), "run", "--workers", "1"];
+const LOADSWARM = [...installedCommand(), "run", "--workers", "1"];
 const K6 = [k6Path(), "run", "--quiet", "--no-usage-report"];
 const TIMEOUT_MS = 180_000;
 const CONNECTIONS = 50;

@@ -8,23 +8,27 @@ import { dirname, join } from "node:path";
 /** Returns the user's cache folder, or else a private one among the temporary files. */
 export function cacheFolder() {
   const { XDG_CACHE_HOME, LOCALAPPDATA } = process.env;
-  const uid = process.getuid?.();
   try {
     const folder = join(XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), ".cache"), "loadswarm");
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     accessSync(folder, constants.W_OK);
     return folder;
   } catch {
-    const folder = join(tmpdir(), `loadswarm-cache-${uid ?? "user"}`);
-    try {
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-      // Code is run from this folder, so another user must not have created it.
-      if (uid === undefined || lstatSync(folder).uid === uid) return folder;
-    } catch {
-      // The error below says what to do.
-    }
-    throw new Error("there is no folder to keep a cache in; set XDG_CACHE_HOME to a folder that you can write to");
+    return temporaryCacheFolder();
   }
+}
+
+export function temporaryCacheFolder() {
+  const uid = process.getuid?.();
+  const folder = join(tmpdir(), `loadswarm-cache-${uid ?? "user"}`);
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    // Code is run from this folder, so another user must not have created it.
+    if (uid === undefined || lstatSync(folder).uid === uid) return folder;
+  } catch {
+    // The error below says what to do.
+  }
+  throw new Error("there is no folder to keep a cache in; set XDG_CACHE_HOME to a folder that you can write to");
 }
 
 /**

@@ -10,11 +10,7 @@ import { isScriptFile } from "../../loader/options/script-options.ts";
 import { isHttpTarget } from "../../plan/syntax/url.ts";
 import type { Invocation } from "../invocation.ts";
 
-/** An editor reads the schema from the installed package, which the launcher names if the program runs from a copy. */
-const SCHEMA = new URL(
-  "docs/plan.schema.json",
-  process.env["LOADSWARM_PACKAGE_URL"] ?? new URL("../../../", import.meta.url),
-);
+const SCHEMA = new URL("../../../docs/plan.schema.json", import.meta.url);
 
 export async function command({ values, positionals, io }: Invocation<"init">): Promise<number> {
   const [file = "plan.yaml"] = positionals;

@@ -18,10 +18,13 @@ const INHERITED =
   UV_THREADPOOL_SIZE`.split(/\s+/);
 
 const SOURCES = dirname(dirname(import.meta.dirname));
+/** In an installed package this is the folder of the bundles. */
+const ENTRY_POINTS = dirname(fileURLToPath(new URL("./main.ts", import.meta.url)));
 
 export function restrictionsOf(hasNetwork: boolean): Restrictions {
   const cache = compileCache();
-  const readable = [SOURCES, join(dirname(SOURCES), "package.json"), ...packageFolders(), ...quotaFiles(), ...cache];
+  const program = [SOURCES, ENTRY_POINTS, join(dirname(SOURCES), "package.json")];
+  const readable = [...program, ...packageFolders(), ...quotaFiles(), ...cache];
   const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
   return {
     execArgv: [

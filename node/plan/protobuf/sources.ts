@@ -4,6 +4,8 @@ import { createRequire } from "node:module";
 import type { INamespace, Namespace, Root } from "protobufjs";
 
 const require = createRequire(import.meta.url);
+/** The bundler follows `require`, which it can do only with a fixed name. */
+const requireComputed = createRequire(import.meta.url);
 const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 
 export interface Source {
@@ -76,7 +78,7 @@ function addWellKnown(root: Root, name: string): boolean {
 
 function lessCommon(name: string): INamespace | null {
   try {
-    return require(`protobufjs/${name.replace(/proto$/, "json")}`);
+    return requireComputed(`protobufjs/${name.replace(/proto$/, "json")}`);
   } catch {
     return null;
   }

@@ -1,0 +1,34 @@
+// Provides the command that the benchmarks measure. It is this checkout as npm would install it, because an installed
+// package starts from bundles, whereas a checkout loads its sources one by one.
+
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+const ROOT = join(import.meta.dirname, "..");
+const PARTS = ["package.json", "node", "proto", "sim", "examples"];
+
+let home: string | undefined;
+
+/** Copies the package below `folder`, with a link to the checkout's dependencies, and returns its launcher. */
+export function installInto(folder: string): string {
+  const root = join(folder, "node_modules", "loadswarm");
+  for (const part of PARTS) cpSync(join(ROOT, part), join(root, part), { recursive: true });
+  symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
+  return join(root, "node", "package", "launcher.mjs");
+}
+
+/** Returns the start of a command line. `nodeFlags` are passed to Node. */
+export function installedCommand(nodeFlags: readonly string[] = []): [string, ...string[]] {
+  if (home === undefined) {
+    const folder = (home = mkdtempSync(join(tmpdir(), "loadswarm-bench-")));
+    process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+    installInto(folder);
+    // The first start makes the bundles.
+    const [program, ...args] = installedCommand();
+    execFileSync(program, [...args, "--version"]);
+  }
+  const launcher = join(home, "node_modules", "loadswarm", "node", "package", "launcher.mjs");
+  return ["env", `XDG_CACHE_HOME=${home}`, process.execPath, ...nodeFlags, launcher];
+}

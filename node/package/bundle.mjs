@@ -1,0 +1,168 @@
+// Bundles the program into one file for each kind of process and thread. Loading hundreds of modules one by one takes
+// most of the start-up time, and Node runs no TypeScript under node_modules anyway.
+//
+// A bundle behaves as the sources do: a module is evaluated when it is first imported or required, and
+// `import.meta.url` names its source file, so that it finds the package's other files.
+// `node bundle.mjs FOLDER` prints the files that it read and wrote, or its error, as JSON.
+// @ts-check
+
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { dirname, relative, resolve, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import { decodedMappings, TraceMap } from "@jridgewell/trace-mapping";
+import { build } from "esbuild";
+
+/** @import { Plugin } from "esbuild" */
+
+const PACKAGE = fileURLToPath(new URL("../../", import.meta.url));
+const IN_BUNDLE = fileURLToPath(new URL("in-bundle.mjs", import.meta.url));
+
+/** A process or thread starts with one of these files, or a sandbox imports it as its job. */
+export const ENTRY_POINTS = [
+  "node/main.ts",
+  "node/agent/plan-thread.ts",
+  "node/cli/debug/job.ts",
+  "node/cli/script/summary-job.ts",
+  "node/load/sandbox/job-thread.ts",
+  "node/load/sandbox/main.ts",
+  "node/load/threads/thread.mjs",
+  "node/loader/sources/artillery/processor/init-job.ts",
+  "node/loader/sources/k6/init-job.ts",
+  "node/loader/upload/main.ts",
+];
+
+/** Most runs load these packages, and none of them reads files of its own. The others stay where npm put them. */
+const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-string", "valibot", "yaml"]);
+
+/** @param {string} file */
+const inPackage = (file) => relative(PACKAGE, file).replaceAll(sep, "/");
+
+/** @param {string} entryPoint */
+const bundleOf = (entryPoint) => `${entryPoint.replace(/^node\/|\.\w+$/g, "").replaceAll("/", "-")}.mjs`;
+
+/**
+ * Rewrites what a module says about its own place. Every line keeps its number.
+ * @param {string} file
+ */
+function relocated(file) {
+  const name = JSON.stringify(inPackage(file));
+  /** @type {(whole: string, path: string) => string} */
+  const toBundle = (_whole, path) => {
+    const entryPoint = inPackage(resolve(dirname(file), path));
+    if (!ENTRY_POINTS.includes(entryPoint)) throw new Error(`${entryPoint} is missing from ENTRY_POINTS`);
+    return `new URL("./${bundleOf(entryPoint)}", bundledUrl)`;
+  };
+  return (
+    readFileSync(file, "utf8")
+      // esbuild follows only the global `require`.
+      .replace("const require = createRequire(import.meta.url);", "")
+      .replaceAll("createRequire(import.meta.url)(", "require(")
+      .replaceAll(/new URL\("([^"]+\.(?:ts|mjs))", import\.meta\.url\)/g, toBundle)
+      .replaceAll("import.meta.url", `bundledSourceUrl(${name})`)
+      .replaceAll("import.meta.dirname", `bundledSourceFolder(${name})`)
+      .replaceAll("import.meta.resolve(", "bundledResolve(")
+      .replaceAll("import.meta.main", "false")
+  );
+}
+
+/** @param {string} file */
+const isOwn = (file) => !/^\.\.|(^|\/)node_modules\//.test(inPackage(file));
+
+/** @type {Plugin} */
+const program = {
+  name: "program",
+  setup(bundler) {
+    // A bundle has no imports of its own to speed up, and the hook would slow down those of packages.
+    bundler.onLoad({ filter: /own-modules\.ts$/ }, () => ({
+      contents: "export function resolveOwnModulesDirectly() {}",
+    }));
+    bundler.onLoad({ filter: /\.(ts|mjs)$/, namespace: "file" }, ({ path }) =>
+      isOwn(path) && path !== IN_BUNDLE
+        ? { contents: relocated(path), loader: path.endsWith(".ts") ? "ts" : "js" }
+        : null,
+    );
+    bundler.onResolve({ filter: /^[^./]/, namespace: "file" }, async ({ path, importer, kind, pluginData }) => {
+      if (kind === "entry-point" || pluginData !== undefined) return null;
+      if (isBuiltin(path)) return { path, namespace: "required" };
+      if (BUNDLED_PACKAGES.has(path) || !isOwn(importer)) return null;
+      // `require` cannot find a package that names its files only for `import`, but it can load the file.
+      const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
+      if (found.errors.length > 0) throw new Error(`the package ${path} is missing`);
+      return { path: `./${inPackage(found.path)}`, namespace: "required" };
+    });
+    // An import statement would move to the top of the bundle, where it would load what most runs never use.
+    bundler.onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
+      contents: `module.exports = bundledRequire(${JSON.stringify(path)});`,
+    }));
+  },
+};
+
+/**
+ * Reduces a source map to the file and line of each line, which takes milliseconds to read instead of a fifth of a second.
+ * @param {string} text
+ * @param {string} folder
+ */
+function lineTable(text, folder) {
+  const map = new TraceMap(text);
+  const starts = decodedMappings(map).map((segments) => segments[0]);
+  return JSON.stringify({
+    sources: map.sources.map((source) => inPackage(resolve(folder, source ?? ""))),
+    files: starts.map((start) => start?.[1] ?? -1),
+    lines: starts.map((start) => (start?.[2] ?? 0) + 1),
+  });
+}
+
+/**
+ * Writes the bundles into a folder. Returns the paths of all files that they consist of or were made from.
+ * @param {string} folder
+ * @param {string} packageUrl The bundles find the package here. It may be relative to them.
+ */
+export async function bundle(folder, packageUrl = new URL("../../", import.meta.url).href) {
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: PACKAGE,
+    entryPoints: ENTRY_POINTS.map((file) => ({ in: `./${file}`, out: bundleOf(file).replace(/\.mjs$/, "") })),
+    outdir: folder,
+    outExtension: { ".js": ".mjs" },
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    // Node ignores the field `module` and the condition of that name, and so must the bundler.
+    mainFields: ["main"],
+    conditions: [],
+    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+    inject: [IN_BUNDLE],
+    define: { BUNDLED_PACKAGE_URL: JSON.stringify(packageUrl) },
+    plugins: [program],
+    sourcemap: "external",
+    sourcesContent: false,
+    legalComments: "none",
+    logLevel: "silent",
+    metafile: true,
+    write: false,
+  });
+  mkdirSync(folder, { recursive: true });
+  const written = outputFiles.map(({ path, text }) => {
+    const file = path.replace(/\.map$/, ".lines");
+    writeFileSync(file, file === path ? inAscii(text) : lineTable(text, folder));
+    return file;
+  });
+  const read = Object.keys(metafile.inputs).filter((input) => !/^required:[^.]/.test(input));
+  return [...written, ...["package.json", ...read].map((input) => resolve(PACKAGE, input.replace(/^required:/, "")))];
+}
+
+/**
+ * esbuild leaves other characters in regular expressions, and one of them doubles the memory that V8 keeps for the text.
+ * @param {string} code
+ */
+function inAscii(code) {
+  return code.replace(/[\x80-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+if (import.meta.main) {
+  const outcome = await bundle(resolve(process.argv[2] ?? ".")).then(
+    (files) => ({ files }),
+    ({ message, errors, syscall }) => ({ message: errors?.[0]?.text ?? message, syscall }),
+  );
+  process.stdout.write(JSON.stringify(outcome));
+}
