@@ -145,7 +145,9 @@ const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/
 const ENTRY_POINTS = [
   "node/main.ts",
   "node/loader/upload/main.ts",
-  ...["launcher.mjs", "library.mjs", "library.d.mts"].map((file) => `node/package/${file}`),
+  ...["launcher.mjs", "library.mjs", "library.d.mts", "bundle.mjs", "in-bundle.mjs"].map(
+    (file) => `node/package/${file}`,
+  ),
 ];
 
 const LOCAL_IMPORTS = IMPORTS.filter((each) => !each.isPackage && !each.from.startsWith("test/"));
