@@ -7,6 +7,12 @@ const ID = "tt$connection-$connection_requests";
 export const NEEDLE = "The Matrix";
 export const MOVIE = `{"id":"${ID}","title":"${NEEDLE}","year":1999}`;
 
+/** The script with 550 requests gets this list of ten objects. */
+export const MOVIES = `[${Array.from({ length: 10 }, (_, i) => (i === 0 ? MOVIE : MOVIE.replace(ID, `tt${i}`))).join(",")}]`;
+/** Everything below this path gets the status 503. Its body is JSON, or a check would throw and end the iteration. */
+export const FAILING_PATH = "/failing";
+export const FAILURE = `{"id":"${ID}","error":"The service is overloaded."}`;
+
 export const CATALOG_PATH = "/catalog";
 export const LARGE_CATALOG_PATH = "/large-catalog";
 const ITEMS = 108;

@@ -6,26 +6,26 @@ import type { Workload } from "./workloads.ts";
 export const IMPORTS = 'import http from "k6/http";\nimport { check, sleep } from "k6";\n';
 
 const REQUESTS = 550;
-const URLS = 469;
+const URLS = 467;
 
 /**
- * Has the shape of a script that was converted from a recording: one long function without loops, in which a third of
- * the requests have a check that is tagged with their URL.
+ * Costs what `benchmark-k6-cluster.js` of retaildevcrews/k6labs costs. That script was converted from a recording: one
+ * long function without loops, in which a third of the requests parse their response for a check that is tagged with
+ * their URL. Half of those checks expect another length than the target's ten, and fail.
  */
 function recorded(): string {
-  const checks = ["r.status === 200", "r.json().year === 1999", 'r.headers["Content-Type"].includes("json")'];
   const steps = Array.from({ length: REQUESTS }, (_, i) => {
     const n = i % URLS;
-    const path = [`/api/movies/tt${1_000_000 + n}`, `/api/actors/nm${2_000_000 + n}`, `/api/movies?year=${1600 + n}`][
+    const path = [`movies?pageSize=10&year=${1600 + n}`, `actors/nm${2_000_000 + n}`, `movies/tt${1_000_000 + n}`][
       n % 3
     ];
-    const method = i % 50 === 0 ? "del" : i % 50 === 1 ? "put" : "get";
-    const kind = (i / 3) % checks.length;
-    const check =
-      i % 3 === 0 ? `  check(res, { "check ${kind}": (r) => ${checks[kind]} }, { url: res.request.url });\n` : "";
-    return `  res = http.${method}(base + "${path}");\n${check}  sleep(Math.random() * maxSleep);\n`;
+    const method = i < 4 ? ["del", "put"][i % 2] : "get";
+    const condition =
+      i < 4 ? "status: (r) => r.status === 200" : `length: (r) => r.json().length === ${i % 2 ? 10 : 100}`;
+    const check = i < 4 || n % 3 === 0 ? `  check(res, { ${condition} }, { url: res.request.url });\n` : "";
+    return `  res = http.${method}(base + "/api/${path}");\n${check}  sleep(Math.random() * maxSleep);\n`;
   });
-  return `${IMPORTS}export default function () {\n  const base = __ENV.BASE;\n  const maxSleep = 0;\n  let res;\n${steps.join("")}}\n`;
+  return `${IMPORTS}export default function () {\n  const base = __ENV.BASE;\n  let maxSleep = 0;\n  let res;\n${steps.join("")}}\n`;
 }
 
 export const GET_AND_CHECK = `${IMPORTS}
@@ -84,4 +84,5 @@ export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   "script-get": GET_AND_CHECK,
   "script-flow": THREE_STEPS,
   "script-long": recorded(),
+  "script-failing": recorded(),
 };

@@ -62,8 +62,15 @@ export function ourPlan(task: Task, connections: number): string {
   });
 }
 
+/** The script with 550 requests runs as its original does: with ten VUs, and with checks that fail. */
+const RECORDED_VUS = 10;
+
 export function k6Script(task: Task, connections: number, source: string): string {
   const { workload } = task;
+  if (workload === "script-long" || workload === "script-failing") {
+    const one = { ...executorOf(task, RECORDED_VUS), gracefulStop: "0s" };
+    return `${source}export const options = ${JSON.stringify({ scenarios: { one }, tags: { instance: "bench" } })};\n`;
+  }
   const vus = workload === "open" ? { preAllocatedVUs: connections, maxVUs: connections } : {};
   // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.
   const scenarios = { one: { ...executorOf(task, connections), ...vus, gracefulStop: "0s" } };

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileS
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CATALOG_PATH, catalogDirectives, LARGE_CATALOG_PATH, MOVIE } from "./bodies.ts";
+import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE, MOVIES } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
@@ -14,6 +14,7 @@ export interface Urls {
   readonly plain: string;
   /** Requests to this URL go into an access log, with their time to the millisecond. */
   readonly logged: string;
+  readonly failing: string;
   readonly tls: string;
   readonly h2: string;
 }
@@ -50,7 +51,13 @@ export class Target {
     ]);
     const child = spawn(command!, args, { stdio: "ignore" });
     const at = (scheme: string, port: number) => `${scheme}://127.0.0.1:${port}`;
-    const urls = { plain: at("http", plain), logged: at("http", logged), tls: at("https", tls), h2: at("https", h2) };
+    const urls = {
+      plain: at("http", plain),
+      failing: at("http", plain) + FAILING_PATH,
+      logged: at("http", logged),
+      tls: at("https", tls),
+      h2: at("https", h2),
+    };
     const target = new Target(folder, urls, child);
     await target.#waitUntilReady();
     return target;
@@ -119,6 +126,8 @@ function configuration(folder: string, [plain, logged, tls, h2]: readonly [numbe
         location / { ${response} }
         location ${CATALOG_PATH} { default_type application/json; ${catalogDirectives(1)} }
         location ${LARGE_CATALOG_PATH} { default_type application/json; ${catalogDirectives(10)} }
+        location /api { default_type application/json; return 200 '${MOVIES}'; }
+        location ${FAILING_PATH} { default_type application/json; return 503 '${FAILURE}'; }
         location /status { stub_status; }
       }
       server {

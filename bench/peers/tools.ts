@@ -130,7 +130,7 @@ const PEERS: readonly Tool[] = [
   {
     name: "k6",
     binary: "k6",
-    workloads: ["bare", "flow", "json", "open", "script-get", "script-flow", "script-long"],
+    workloads: ["bare", "flow", "json", "open", "script-get", "script-flow", "script-long", "script-failing"],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
     versionArgs: ["version"],

@@ -12,6 +12,7 @@ export const WORKLOADS = [
   "script-get",
   "script-flow",
   "script-long",
+  "script-failing",
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 
@@ -39,13 +40,18 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
   "script-get": { title: "A k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
   "script-flow": { title: "A k6 script with three steps", port: "plain", goals: { k6: 8 } },
-  "script-long": { title: "A k6 script with 550 requests", port: "plain", goals: { k6: 10 } },
+  "script-long": {
+    title: "Our imitation of a stranger's k6 script with 550 requests",
+    port: "plain",
+    goals: { k6: 10 },
+  },
+  "script-failing": { title: "The same while the target responds with 503", port: "failing", goals: { k6: 8 } },
 };
 
 /** This is the work of one measurement. */
 export interface Task {
   readonly workload: Workload;
-  /** This is the target's origin, without a path. */
+  /** The paths of the workload are appended to this URL. */
   readonly url: string;
   readonly seconds: number;
   /** The open-loop workload asks for this many requests per second. */
