@@ -22,6 +22,7 @@ const IN_BUNDLE = fileURLToPath(new URL("in-bundle.mjs", import.meta.url));
 export const ENTRY_POINTS = [
   "node/main.ts",
   "node/agent/plan-thread.ts",
+  "node/cli/client/kubernetes/tether.ts",
   "node/cli/debug/job.ts",
   "node/cli/script/summary-job.ts",
   "node/load/sandbox/job-thread.ts",
