@@ -22,6 +22,9 @@ interface Page {
 /** The library's node sets take time that grows with the square of their size, during which the thread sends nothing. */
 const MAX_NODES = 50_000;
 
+/** Matches the parts in which `<` starts no tag. One that is not closed takes the rest, which keeps the search linear. */
+const UNPARSED = /<!\[CDATA\[(.*?)(?:(\]\]>)|$)|<!--.*?(?:-->|$)|<\?.*?(?:\?>|$)/gs;
+
 /** The result is the text of the first node, or with `wantsAll` a list of the texts of all nodes. */
 export function compileXPath(path: string, wantsAll: boolean): (page: Page) => unknown {
   const query = valid(parseXPath(path));
@@ -50,8 +53,9 @@ function documentOf(page: Page): XmlDocument | false {
 }
 
 /** The parser neither fetches nor expands entities, so a document that declares some would give wrong values. */
-function parse(text: string): Document {
-  const markup = text.replace(/<!\[CDATA\[.*?(?:\]\]>|$)|<!--.*?(?:-->|$)/gs, (part) => (part[2] === "[" ? "<" : ""));
+function parse(body: string): Document {
+  const text = withoutCdata(body);
+  const markup = text.replace(UNPARSED, (part) => (part[1] === "?" ? "<" : ""));
   if (markup.includes("<!ENTITY")) throw new Error("the XML declares entities, which are not read");
   if (markup.split(/<(?!\/)/, MAX_NODES + 2).length > MAX_NODES + 1)
     throw new Error(`the XML has more than ${MAX_NODES} elements`);
@@ -63,6 +67,16 @@ function parse(text: string): Document {
   } catch {
     throw new Error("the body is not well-formed XML");
   }
+}
+
+/**
+ * For XPath, a CDATA section and the text around it are one node (XPath 1.0, 5.7), but the parser makes several. They
+ * are joined before parsing, because removing a node from the tree takes as long as it has siblings.
+ */
+function withoutCdata(text: string): string {
+  return text.replace(UNPARSED, (part, content: string, end?: string) =>
+    end === undefined ? part : content.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;"),
+  );
 }
 
 function indexed(root: Document): XmlDocument {
