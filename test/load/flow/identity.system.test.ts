@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import http from "node:http";
 import http2 from "node:http2";
+import net from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import tls from "node:tls";
@@ -183,4 +184,44 @@ test("connections come from the source addresses in turn, and one that is missin
     output,
   );
   assert.match(output, /this machine lacks the source address 192\.0\.2\.77/);
+});
+
+test("every protocol connects from the source address, and names one that is missing", async () => {
+  const steps = {
+    kafka: { publish: "t", message: "m" },
+    "kafka+tls": { publish: "t", message: "m" },
+    nats: { publish: "t", message: "m" },
+    amqp: { publish: "t", message: "m" },
+    mqtt: { publish: "t", message: "m" },
+    redis: { redis: "PING" },
+    tcp: { send: "x" },
+    ws: { ws: "/" },
+    http: { sse: "/" },
+  };
+  for (const [scheme, step] of Object.entries(steps)) {
+    const seen = new Set();
+    await using server = net.createServer((socket) => (seen.add(socket.remoteAddress), socket.destroy()));
+    const from = (address) => ({ ...TWICE, http: { localAddresses: [address] }, flow: [step] });
+    const scenarios = { present: from("127.0.0.5"), missing: from("192.0.2.77") };
+    const { output } = await run("run", { target: `${scheme}://localhost:${await portOf(server)}`, scenarios });
+    assert.deepEqual([...seen], ["127.0.0.5"], `${scheme}: ${output}`);
+    assert.match(output.replace(/\s+/g, " "), /this machine lacks the source address 192\.0\.2\.77/);
+  }
+});
+
+test("k6 run --local-ips applies to the setup, to HTTP, to WebSockets and to gRPC", async () => {
+  const seen = [];
+  await using server = net.createServer((socket) => (seen.push(socket.remoteAddress), socket.destroy()));
+  const host = `127.0.0.1:${await portOf(server)}`;
+  const script = `import http from "k6/http"; import ws from "k6/ws"; import grpc from "k6/net/grpc";
+    export function setup() { http.get("http://${host}/"); }
+    export default () => {
+      http.get("http://${host}/");
+      try { ws.connect("ws://${host}/", () => {}); } catch {}
+      try { client.connect("${host}", { plaintext: true, timeout: "1s" }); } catch {}
+    };
+    const client = new grpc.Client();`;
+  const { stderr } = await loadswarm("k6", "run", "--local-ips", "127.0.1.1-127.0.1.200", write("script.js", script));
+  assert.ok(seen.length >= 4, stderr);
+  for (const address of seen) assert.match(address, /^127\.0\.1\./);
 });

@@ -12,7 +12,7 @@ import { RequestError } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import { tlsOptionsOf } from "../broker/tls.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
-import { Connection } from "./library.ts";
+import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";
 
 /** The step's own timeout ends a request. The library's only notices a broker that has stopped answering a subscriber. */
@@ -158,14 +158,17 @@ export class Cluster {
     name: string,
     lookup: Endpoint["guard"]["lookup"],
   ): Promise<Connection> {
-    const addresses = await new Promise<readonly string[]>((resolve, reject) => {
+    const found = await new Promise<readonly string[]>((resolve, reject) => {
       const refusal = this.#endpoint.guard.refusalOfHost(host);
       if (refusal !== null) return reject(refusal);
       if (isIP(host) !== 0) return resolve([host]);
-      lookup(host, { all: true }, (error, found) =>
-        error === null ? resolve((found as LookupAddress[]).map(({ address }) => address)) : reject(error),
+      lookup(host, { all: true }, (error, all) =>
+        error === null ? resolve((all as LookupAddress[]).map(({ address }) => address)) : reject(error),
       );
     });
+    const source = this.#endpoint.network?.rules?.nextLocalAddress();
+    const reachable = found.filter((address) => source === undefined || isIP(address) === isIP(source));
+    const addresses = reachable.length > 0 ? reachable : found;
     for (let i = 0; ; i++) {
       if (this.#isClosed) throw ENDED;
       const tls = this.#endpoint.isTls ? { tls: tlsOptionsOf(this.#endpoint, name) } : {};
@@ -174,6 +177,7 @@ export class Cluster {
       connection.on("error", () => {});
       const connecting = connection.connect(addresses[i]!, port);
       const hasReached = this.#watch(key, connection);
+      if (source !== undefined) bindSource(connection, source, addresses[i]!);
       try {
         await connecting;
         await negotiate(connection);

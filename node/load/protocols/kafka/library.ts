@@ -2,6 +2,8 @@
 // registries, which takes half as long again, so this names the files of the pinned version.
 
 import { createRequire } from "node:module";
+import { isIP } from "node:net";
+import { getSystemErrorName } from "node:util";
 import type * as Kafka from "@platformatic/kafka";
 
 const require = createRequire(import.meta.resolve("@platformatic/kafka"));
@@ -12,3 +14,17 @@ export const { murmur2 } = require("./protocol/murmur2.js") as typeof Kafka;
 
 export type Connection = Kafka.Connection;
 export type FetchResponse = Kafka.fetchV11.FetchResponse;
+
+type Bind = (address: string, port: number, flags: number) => number;
+
+/**
+ * Makes a connection come from `source`, or fail as Node's `localAddress` would. The library passes no such option on,
+ * so this binds the socket's handle. It must follow `connect()` at once, because Node dials in the next tick.
+ */
+export function bindSource({ socket }: Connection, source: string, destination: string): void {
+  const { _handle: handle } = socket as unknown as { _handle: Record<"bind" | "bind6", Bind> };
+  const errno = handle[isIP(destination) === 6 ? "bind6" : "bind"](source, 0, 0);
+  if (errno === 0) return;
+  const code = getSystemErrorName(errno);
+  socket.destroy(Object.assign(new Error(`bind ${code} ${source}`), { code, errno, syscall: "bind", address: source }));
+}

@@ -25,11 +25,13 @@ function onFrames(socket, handle) {
  */
 async function startProxy(kafka, highest = {}) {
   const used = {};
+  const sources = new Set();
   let fetched = "";
   let gate = null;
   let held = 0;
   const relay = await startRelay(Number(new URL(kafka.renamedUrl).port), (client, broker) => {
     const keys = new Map();
+    sources.add(client.remoteAddress);
     onFrames(client, async (frame) => {
       const key = frame.readInt16BE(4);
       keys.set(frame.readInt32BE(8), key);
@@ -57,6 +59,7 @@ async function startProxy(kafka, highest = {}) {
   return {
     ...relay,
     used,
+    sources,
     plan: { target: `kafka://${relay.address}`, hosts: { "kafka.test": relay.address } },
     // A fetch that has reached the broker would still get the next record.
     hold: () => ((gate = Promise.withResolvers()), until("a fetch is held", () => held > 0)),
@@ -75,8 +78,10 @@ async function countsReordered(kafka) {
   using proxy = await startProxy(kafka, highest);
   const flow = [{ subscribe: "wide", name: "read" }, act("hold"), publish("wide", 300), act("resume"), LINGER];
   const actions = { hold: proxy.hold, resume: () => (proxy.resume(), proxy.untilFetched(300)) };
-  const summary = await runWith(kafka, actions, { ...proxy.plan, scenarios: { only: oneFlow(flow) } });
+  const only = oneFlow(flow, { http: { localAddresses: ["127.0.0.5"] } });
+  const summary = await runWith(kafka, actions, { ...proxy.plan, scenarios: { only } });
   assertErrors(summary, {});
+  assert.deepEqual([...proxy.sources], ["127.0.0.5"]);
   assert.deepEqual([summary.delivery.read, await kafka.offsets("wide", 6)], [complete(300), Array(6).fill(50)]);
   assert.deepEqual(proxy.used, highest);
 }
