@@ -1,10 +1,12 @@
 // Signs pushes to Amazon's managed Prometheus with Signature Version 4.
 // https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
 
-import { createHash, createHmac } from "node:crypto";
+import { createRequire } from "node:module";
 import { LoadswarmError } from "../../common/errors.ts";
 import { askTokenService, CachedCredentials, credential, serviceAccountToken } from "./cloud-credentials.ts";
 import type { CloudIdentity } from "./receiver-settings.ts";
+
+const require = createRequire(import.meta.url);
 
 /** Temporary keys are renewed this long before they expire, which covers a clock that is behind. */
 const RENEW_BEFORE_MS = 300_000;
@@ -66,33 +68,17 @@ function keysOf(env: NodeJS.ProcessEnv, region: string): CachedCredentials<Keys>
 
 /** Returns the headers that sign a POST. `place` is REGION/SERVICE. */
 export function signedHeaders(url: URL, body: Uint8Array, keys: Keys, place: string, at: Date): Record<string, string> {
+  const [region = "", service = ""] = place.split("/");
   const time = at.toISOString().replace(/[-:]|\.\d+/g, "");
-  const scope = `${time.slice(0, 8)}/${place}/aws4_request`;
-  // These are in the alphabetical order that the signature needs.
   const headers = { host: url.host, "x-amz-date": time, ...(keys.token ? { "x-amz-security-token": keys.token } : {}) };
-  const names = Object.keys(headers).join(";");
-  // A space sorts before every encoded character, so the pairs are ordered by name and then by value.
-  const query = [...url.searchParams].map(([name, value]) => `${encode(name)} ${encode(value)}`).toSorted();
-  const request = [
-    "POST",
-    url.pathname.split("/").map(encode).join("/"),
-    query.join("&").replaceAll(" ", "="),
-    ...Object.entries(headers).map(([name, value]) => `${name}:${value}`),
-    "",
-    names,
-    sha256(body),
-  ].join("\n");
-  const signature = [...scope.split("/"), ["AWS4-HMAC-SHA256", time, scope, sha256(request)].join("\n")]
-    .reduce<Buffer>((key, text) => createHmac("sha256", key).update(text).digest(), Buffer.from(`AWS4${keys.secret}`))
-    .toString("hex");
-  const authorization = `AWS4-HMAC-SHA256 Credential=${keys.id}/${scope}, SignedHeaders=${names}, Signature=${signature}`;
-  return { ...headers, authorization };
-}
-
-function sha256(data: string | Uint8Array): string {
-  return createHash("sha256").update(data).digest("hex");
-}
-
-function encode(text: string): string {
-  return encodeURIComponent(text).replace(/[!'()*]/g, (each) => `%${each.charCodeAt(0).toString(16).toUpperCase()}`);
+  // Every agent loads this file, and few need the library.
+  const { RequestSigner } = require("aws4") as typeof import("aws4");
+  const request = { method: "POST", path: url.pathname + url.search, body: Buffer.from(body), region, service };
+  const signer = new RequestSigner(
+    // The sender sets the content type and the length itself.
+    { ...request, headers, doNotModifyHeaders: true },
+    { accessKeyId: keys.id, secretAccessKey: keys.secret },
+  );
+  signer.datetime = time;
+  return { ...headers, authorization: signer.authHeader() };
 }
