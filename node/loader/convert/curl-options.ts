@@ -45,12 +45,12 @@ export const LEFT_OUT = words("connect-timeout retry retry-delay retry-max-time 
 const WITH_VALUE = new Set([
   ...words("url url-query request header user-agent referer cookie user oauth2-bearer max-time max-redirs"),
   ...words("data data-ascii data-raw data-binary data-urlencode json form form-string upload-file"),
-  ...words("proxy cacert cert key resolve"),
+  ...words("proxy cacert cert key resolve aws-sigv4"),
   ...LEFT_OUT,
   ...words("output write-out dump-header cookie-jar"),
 ]);
 const WITHOUT_VALUE = new Set([
-  ...words("get head location insecure compressed globoff basic http1.1 http2 http2-prior-knowledge"),
+  ...words("get head location insecure compressed globoff basic digest http1.1 http2 http2-prior-knowledge"),
   ...words(
     "silent show-error verbose include fail fail-with-body remote-name no-buffer progress-bar no-progress-meter",
   ),

@@ -1,5 +1,6 @@
 // Converts curl commands to a plan that sends the same requests.
 
+import { isIP } from "node:net";
 import { basename, extname } from "node:path";
 import { LIMITS } from "../../plan/defaults.ts";
 import { readText } from "../files/plan-file.ts";
@@ -182,11 +183,28 @@ class Call {
         : new URLSearchParams(`_=${url.username}:${url.password}`.replace(/[+&]/g, encodeURIComponent)).get("_")!;
     const login = this.#last("user") ?? inUrl;
     if (this.#all("header").some((line) => /^authorization:/i.test(line))) return {};
+    if (login === undefined && this.#has("aws-sigv4"))
+      throw refusal(`${this.#place}--aws-sigv4 has no keys`, "Add --user ACCESS_KEY:SECRET_KEY.");
     if (login === undefined) return bearer === undefined ? {} : { auth: { bearer: literal(bearer) } };
     const [username = "", ...rest] = login.split(":");
     // Without a password curl asks for one, so the plan takes it from the environment.
     const password = rest.length === 0 ? "{{ env.PASSWORD }}" : literal(rest.join(":"));
-    return { auth: { basic: { username: literal(username), password } } };
+    if (this.#has("aws-sigv4"))
+      return { sign: { aws: { ...this.#awsScope(url), accessKey: literal(username), secretKey: password } } };
+    // Given both, curl chooses the safer one.
+    return { auth: { [this.#has("digest") ? "digest" : "basic"]: { username: literal(username), password } } };
+  }
+
+  /** As in curl, a host such as `SERVICE.REGION.amazonaws.com` supplies what `aws:amz:REGION:SERVICE` leaves out. */
+  #awsScope({ hostname }: URL): Values {
+    const [provider = "", prefix, ...scope] = this.#last("aws-sigv4")!.split(":");
+    const labels = isIP(hostname) === 0 ? hostname.split(".").slice(0, -1) : [];
+    const [region, service] = [scope[0] || labels[1], scope[1] || labels[0]];
+    const hint = "Write --aws-sigv4 aws:amz:REGION:SERVICE.";
+    if (`${provider}:${prefix}`.toLowerCase() !== "aws:amz")
+      throw refusal(`${this.#place}a plan can sign only for the provider aws:amz`, hint);
+    if (!region || !service) throw refusal(`${this.#place}--aws-sigv4 lacks the region or the service`, hint);
+    return { region: literal(region), service: literal(service) };
   }
 
   #limits(): Values {

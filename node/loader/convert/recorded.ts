@@ -81,7 +81,7 @@ export function credentialNotes(requests: readonly Recorded[]): string[] {
       Array.from(body.matchAll(/(?:^|[&"])([\w.-]{1,64})(?:=|"\s*:|"\r\n)/g), ([, name]) => name!),
     );
     for (const name of Object.keys(keys["cookies"] ?? {})) found.add(`the cookie ${name}`);
-    if (keys["auth"] !== undefined) found.add("auth");
+    for (const key of ["auth", "sign"]) if (keys[key] !== undefined) found.add(key);
   }
   if (found.size === 0) return [];
   const remedy = "replace each with {{ secret.NAME }} or with a capture from the login before you share the plan";

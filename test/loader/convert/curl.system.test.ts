@@ -2,8 +2,11 @@
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
+import { runCli } from "../../cli/fake-io.ts";
 import { convertAndSend, folder, receivedFrom, write } from "./support.ts";
 
 const lacksCurl = spawnSync("curl", ["--version"]).status !== 0 && !process.env.CI;
@@ -28,4 +31,48 @@ describe("the plan of a curl command sends what curl sends", { skip: lacksCurl &
       assert.deepEqual(await receivedFrom((url) => convertAndSend(["curl", url + path, ...options])), expected);
     });
   }
+
+  /** Returns the last `authorization` that curl and the plan sent. `added` gives the plan headers of curl's request. */
+  async function authorizations(options, added = () => []) {
+    let latest;
+    await using server = createServer(({ headers }, response) => {
+      latest = headers;
+      response
+        .writeHead(headers.authorization ? 200 : 401, { "www-authenticate": 'Digest realm="r", nonce="n"' })
+        .end();
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const args = [`http://127.0.0.1:${server.address().port}/a?b=c`, "-H", "Accept: a/b", "-u", "ada:p:w", ...options];
+    await promisify(execFile)("curl", ["-q", "--noproxy", "*", ...args]);
+    const expected = latest.authorization;
+    await convertAndSend(["curl", ...args, ...added(latest)]);
+    return [latest.authorization, expected];
+  }
+
+  it("--digest", async () => {
+    const [actual, expected] = await authorizations(["--digest"]);
+    assert.equal(/response="\w+"/.exec(actual)[0], /response="\w+"/.exec(expected)[0]);
+  });
+
+  it("--aws-sigv4", async () => {
+    const options = ["--aws-sigv4", "aws:amz:eu-west-1:execute-api", "-H", "Content-Type: text/plain", "-d", "x"];
+    const [actual, expected] = await authorizations(options, (headers) => [
+      "-H",
+      `X-Amz-Date: ${headers["x-amz-date"]}`,
+    ]);
+    assert.equal(actual, expected);
+  });
+});
+
+it("takes the scope of --aws-sigv4 from the host, and refuses what a plan cannot sign", async () => {
+  const convert = (url, ...options) => runCli(["convert", "curl", url, "--aws-sigv4", ...options]);
+  const { out, err } = await convert("https://sqs.eu-west-1.example.test/", "aws:amz", "-u", "a:b");
+  assert.match(out, /region: eu-west-1\s+service: sqs/);
+  assert.match(err, /credentials in sign/);
+  for (const [options, message] of [
+    [["aws:amz", "-u", "a:b"], /lacks the region or the service/],
+    [["goog:goog:r:s", "-u", "a:b"], /only for the provider aws:amz/],
+    [["aws:amz:r:s"], /has no keys/],
+  ])
+    assert.match((await convert("http://127.0.0.1/", ...options)).err, message);
 });
