@@ -6,7 +6,7 @@ import type { LogLine } from "../load/base/resources.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
 import { refuseForeign } from "./foreign.ts";
-import { blamingFlags, checkLoadFlags, refuseGiven } from "./options/checks.ts";
+import { blamingFlags, checkLoadFlags, HINTS_FOR_FILES, refuseGiven } from "./options/checks.ts";
 import type { SourceValues } from "./options/source-options.ts";
 import { overrideSettings } from "./overrides.ts";
 import { PlanError } from "./plan-error.ts";
@@ -76,7 +76,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const source = SOURCES.find((each) => (kind === undefined ? each.recognises(input) : each.kind === kind))!;
   for (const other of SOURCES) {
     const foreign = other.options.filter((spec) => !source.options.includes(spec));
-    refuseGiven(foreign, context.options, other.noun(input));
+    refuseGiven(foreign, context.options, other.noun(input), HINTS_FOR_FILES);
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);

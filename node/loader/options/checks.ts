@@ -77,17 +77,32 @@ export function checkLoadFlags({
     );
 }
 
+const CLOSING_HINT =
+  "In a plan, write http: { close: close } under defaults or in a scenario. A k6 script takes --no-connection-reuse. " +
+  "loadswarm convert turns an Artillery file into a plan.";
+
+/** Says what a file does in place of a flag that it does not take. */
+export const HINTS_FOR_FILES: ReadonlyMap<string, string> = new Map([
+  ["disable-keepalive", CLOSING_HINT],
+  ["no-connection-reuse", CLOSING_HINT],
+]);
+
 /** Refuses a flag that would have no effect on this kind of source. */
 export function refuseGiven(
   specs: readonly OptionSpec[],
   values: Readonly<Record<string, unknown>>,
   onlyFor: string,
+  hints: ReadonlyMap<string, string> = new Map(),
 ): void {
   const isGiven = (value: unknown): boolean =>
     Array.isArray(value) ? value.length > 0 : value !== undefined && value !== null && value !== false;
   const given = specs.find(({ name }) => isGiven(values[name]));
   if (given === undefined) return;
-  throw new LoadswarmError("USAGE", `--${given.name} is only for ${onlyFor}`, "Leave the flag out.");
+  throw new LoadswarmError(
+    "USAGE",
+    `--${given.name} is only for ${onlyFor}`,
+    hints.get(given.name) ?? "Leave the flag out.",
+  );
 }
 
 /** Returns the values of `env.NAME`. As in k6, `-e NAME` without a value sets an empty one. */

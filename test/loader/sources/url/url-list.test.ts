@@ -73,3 +73,12 @@ it("both flags turn keep-alive off for an HTTP URL, and are refused for a socket
     assert.equal(diagnostics[0].message, `--${flag} is only for an http or https URL`);
   }
 });
+
+it("both flags are refused for a plan, with the key that it takes instead", async () => {
+  writeFileSync(join(folder, "plan.yaml"), "name: a\nscenarios: {}\n");
+  for (const flag of ["--disable-keepalive", "--no-connection-reuse"])
+    await assert.rejects(
+      promisify(execFile)(PROGRAM, ["run", join(folder, "plan.yaml"), flag]),
+      /http: { close: close }/,
+    );
+});
