@@ -113,7 +113,8 @@ export class Transcript implements Observer {
     if (redirect === null) return;
     this.#resume(begun);
     this.#style.masking.learnHeaders(redirect.headers?.() ?? []);
-    this.#print([...this.#responseLines(begun, redirect), `  time ${timingsOf(redirect)}`, "  redirected:"]);
+    const cause = redirect.status === 401 ? "  sent again with credentials:" : "  redirected:";
+    this.#print([...this.#responseLines(begun, redirect), `  time ${timingsOf(redirect)}`, cause]);
     this.#printRequest(begun, request);
   }
 

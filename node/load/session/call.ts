@@ -7,7 +7,7 @@ import { siteUrlOf } from "../protocols/http/virtual-host.ts";
 import { type Answers, answersOf, awaitsAnswer, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
-import { withCookies } from "./observer.ts";
+import { withCredentials } from "./observer.ts";
 import type { Operation } from "./operation.ts";
 
 /** The code that sent a request hears of its end through this, unless it has interrupted the iteration. */
@@ -87,7 +87,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const { protocols, observer } = this.#context;
     const operation = this.#operation!;
     const request = this.#request!;
-    observer?.onRequest(operation, withCookies(request));
+    observer?.onRequest(operation, withCredentials(request));
     protocols.counts.send();
     this.#isSent = true;
     this.#sentMs = nowMs;

@@ -4,7 +4,7 @@ import { isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../base/driver.ts";
 import { startOf } from "../base/request-body.ts";
 import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
-import { withCookies } from "./observer.ts";
+import { withCredentials } from "./observer.ts";
 
 /** A shorter value would also match ordinary words and numbers. It is still masked where it follows its name. */
 const MIN_SECRET_CHARS = 4;
@@ -57,7 +57,7 @@ function maskMembers(text: string): string {
 
 /** Returns the credentials of a request in each spelling that a target may echo, the longest first. */
 function secretsOf(request: PreparedRequest): string[] {
-  const { headers, path, message } = withCookies(request);
+  const { headers, path, message } = withCredentials(request);
   const body =
     typeof request.body === "string"
       ? request.body.slice(0, MAX_SEARCHED_CHARS)

@@ -12,7 +12,7 @@ export interface ObservedStep {
 
 /** Nothing that an observer receives is masked. The results of a step follow its request in the order of this list. */
 export interface Observer {
-  /** The headers of `request` include the cookies from the jar, but not those that the driver adds, such as `host`. */
+  /** The headers of `request` include the cookies from the jar and signatures, but not those such as `host`. */
   onRequest(step: ObservedStep, request: PreparedRequest): void;
   /** With redirects or cookies, this reports each request that the driver has made for the step, including the last. */
   onHop?(request: PreparedRequest, exchange: Exchange): void;
@@ -29,8 +29,9 @@ export interface Observer {
   onFailed?(step: string, reason: string): void;
 }
 
-/** Returns the request with the `cookie` header that the driver will add from its jar. */
-export function withCookies(request: PreparedRequest): PreparedRequest {
+/** Returns the request with the headers that the driver will add from its jar and its signer. */
+export function withCredentials(request: PreparedRequest): PreparedRequest {
   const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
-  return cookie === null ? request : { ...request, headers: [...request.headers, "cookie", cookie] };
+  const unsigned = cookie === null ? request : { ...request, headers: [...request.headers, "cookie", cookie] };
+  return request.signer?.sign(unsigned) ?? unsigned;
 }

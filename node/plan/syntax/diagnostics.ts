@@ -3,7 +3,7 @@
 import { printable } from "../../common/printable.ts";
 import { LIMITS } from "../defaults.ts";
 import type { Diagnostic } from "../types.ts";
-import { maskSelector, maskText } from "./secrets.ts";
+import { isCredentialName, MASK, maskSelector, maskText } from "./secrets.ts";
 
 export type Path = readonly (string | number)[];
 
@@ -42,7 +42,7 @@ export function toDiagnostics(
   const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem): Diagnostic => {
     const { line, column } = locate(problem);
     const path = problem.path.map((key) => (typeof key === "string" ? maskSelector(key) : key));
-    return { path: pathText(path), line, column, message: maskText(problem.message) };
+    return { path: pathText(path), line, column, message: maskedMessageOf(problem) };
   });
   diagnostics.sort((a, b) => a.line - b.line || a.column - b.column);
   const rest = problems.length - diagnostics.length;
@@ -50,6 +50,15 @@ export function toDiagnostics(
   if (rest > 0 && last !== undefined)
     diagnostics.push({ ...last, path: "", message: `and ${rest} more ${kind}, not listed`, omitted: rest });
   return diagnostics;
+}
+
+/** These keys take a map, and a text in its place is usually the credential itself, as in `basic: "user:password"`. */
+const MAPS_OF_CREDENTIALS = ["basic", "digest", "sign", "aws"];
+
+function maskedMessageOf({ path, message }: Problem): string {
+  const key = String(path.at(-1) ?? "");
+  const isCredential = isCredentialName(key) || MAPS_OF_CREDENTIALS.includes(key);
+  return maskText(isCredential ? message.replace(/(?<=, but is )(?:".*|\d+$)/s, MASK) : message);
 }
 
 /** Formats each diagnostic as one line: `file:line:column path: message`. */
