@@ -188,6 +188,7 @@ export interface HttpSettings {
   readonly pool?: "shared" | "per-vu" | "per-iteration";
   /** New connections are made from these addresses, ranges and CIDR blocks in turn. */
   readonly localAddresses?: readonly string[];
+  readonly secureLoopback?: boolean;
 }
 
 export type Executor = ArrivalRateExecutor | ConstantVusExecutor | RampingVusExecutor | IterationsExecutor;

@@ -167,7 +167,7 @@ describe("the parser of the last release", { skip: !hasReleasedCommit() }, () =>
       hosts idleTimeout if importPaths in index insecure interval keepAlive key lateLimit length
       level localAddresses loop lt lte maxMessages messages multipart ne not observe order over
       pacing parallel path per pick pool prefix proxy query reflect region repeat resume rowCount
-      secretKey serverName service sessionToken set setup sha256 sign size sizeBytes stream strict
+      secretKey secureLoopback serverName service sessionToken set setup sha256 sign size sizeBytes stream strict
       subscribe suffix tags teardown that tls topic type until url value vuSetup while will xpath`.split(/\s+/);
     // The release refuses every step of a protocol that it lacks, whatever its keys are.
     const lacked = Object.entries(PROTOCOLS).filter(([name]) => !["http", "grpc", "socket", "mqtt"].includes(name));

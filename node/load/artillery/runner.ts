@@ -63,7 +63,7 @@ export class ArtilleryRunner implements Runner {
 
   iterationOf(k: number, vu: number, _row: number, onEnd: OnEnded): Iteration {
     const scope = this.#scope;
-    const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu));
+    const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu, false));
     const branch = this.#dealer.branchOf(k);
     const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k, session);
     return new User(scope, session, context, this.#flows[branch]!, onEnd);
@@ -86,7 +86,7 @@ export async function runArtilleryPhase(
 ): Promise<Omit<PhaseResult, "series">> {
   const scope = new Scope(testOf(plan, context), plan, context, phase, skipsThinking);
   const scenario = scope.test.bundle[phase === "setup" ? "before" : "after"]!;
-  const session = new Session(scope.context, 0);
+  const session = new Session(scope.context, 0, false);
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const user = new User(
     scope,

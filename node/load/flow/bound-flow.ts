@@ -31,6 +31,7 @@ export class BoundFlow {
   readonly initialSlots: readonly unknown[];
   readonly lastingCount: number;
   readonly options: FlowOptions;
+  readonly trustsLoopback: boolean;
   readonly #scenario: string;
   readonly #context: SessionContext;
   readonly #failures = new Map<string, StepFailures>();
@@ -49,6 +50,7 @@ export class BoundFlow {
     this.initialSlots = flow.initialSlots;
     this.lastingCount = flow.lastingCount;
     this.options = options;
+    this.trustsLoopback = flow.scenario.http?.secureLoopback ?? true;
     this.#scenario = flow.scenario.name;
     this.#context = context;
     const key = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.#scenario }));

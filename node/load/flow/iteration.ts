@@ -67,7 +67,9 @@ export class FlowIteration implements Iteration, Shared {
   }
 
   get cookies(): Cookies {
-    return this.#flow.start === 0 ? this.session.cookies : (this.#state.cookies ??= new CookieJar());
+    return this.#flow.start === 0
+      ? this.session.cookies
+      : (this.#state.cookies ??= new CookieJar(this.#flow.trustsLoopback));
   }
 
   begin(intendedMs: number | null, startMs: number): void {

@@ -21,7 +21,12 @@ export async function runFlowPhase(
 ): Promise<Omit<PhaseResult, "series">> {
   const inputs = context.resources ?? NO_INPUTS;
   const flow = compileFlows(plan, inputs, [phaseScenario(plan, phase)])[0]!;
-  const state = { session: new Session(context, 0), slots: [...flow.initialSlots], isReady: true, cookies: null };
+  const state = {
+    session: new Session(context, 0, flow.scenario.http?.secureLoopback),
+    slots: [...flow.initialSlots],
+    isReady: true,
+    cookies: null,
+  };
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const iteration = new FlowIteration(new BoundFlow(flow, context, { phase, skipsThinking }), state, 0, 0, resolve);
   iteration.begin(null, monotonicMs());

@@ -49,7 +49,7 @@ export class FlowRunner implements Runner {
 
   #open(vu: number): VuState {
     const { initialSlots, start } = this.#flow;
-    const session = new Session(this.#context, vu);
+    const session = new Session(this.#context, vu, this.#flow.trustsLoopback);
     const state = {
       session,
       slots: initialSlots.length === 0 ? NO_SLOTS : [...initialSlots],

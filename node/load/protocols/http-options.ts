@@ -8,7 +8,14 @@ import type { HttpOptions } from "../base/driver.ts";
 /** `origins` are the plan's targets, which are the only places that a redirect may lead to. */
 export function httpOptionsOf(settings: HttpSettings | undefined, origins: ReadonlySet<string>): HttpOptions | null {
   if (settings === undefined) return null;
-  const { cookies: _, localAddresses: _addresses, redirects: max = 0, idleTimeout, ...rest } = settings;
+  const {
+    cookies: _,
+    secureLoopback: _secure,
+    localAddresses: _addresses,
+    redirects: max = 0,
+    idleTimeout,
+    ...rest
+  } = settings;
   const options = { ...rest, ...idleOptionOf(idleTimeout) };
   return max === 0 ? options : { ...options, redirects: { max, origins } };
 }

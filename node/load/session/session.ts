@@ -28,6 +28,7 @@ export class Session implements CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
   readonly #scenarioKey: string;
+  readonly #trustsLoopback: boolean;
   #calls: SessionCall[] = [];
   #cookies: CookieJar | null = null;
   #startMs = Number.NaN;
@@ -40,7 +41,9 @@ export class Session implements CallOwner {
    */
   #isFirstRequest = false;
 
-  constructor(context: SessionContext, vu: number) {
+  /** `trustsLoopback` is for the cookie jar. */
+  constructor(context: SessionContext, vu: number, trustsLoopback = true) {
+    this.#trustsLoopback = trustsLoopback;
     this.context = context;
     this.vu = vu;
     this.#scenarioKey = scenarioKeyOf(context);
@@ -49,7 +52,7 @@ export class Session implements CallOwner {
 
   /** The jar starts empty in each iteration. A request uses it by naming it in its `cookies`. */
   get cookies(): Cookies {
-    return (this.#cookies ??= new CookieJar());
+    return (this.#cookies ??= new CookieJar(this.#trustsLoopback));
   }
 
   /** Counts an iteration as started. Times are monotonic, and `intendedMs` is null in the closed model. */

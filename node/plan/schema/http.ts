@@ -2,7 +2,7 @@
 
 import { parseAddressRanges } from "../syntax/address-ranges.ts";
 import { bad, good, type Read, shown } from "../syntax/read-result.ts";
-import { type Schema, leaf, list, oneOf, optional, readInteger, struct } from "../syntax/schema-kit.ts";
+import { type Schema, flag, leaf, list, oneOf, optional, readInteger, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** A deeper pipeline would measure the target's queue instead of the target. */
@@ -123,11 +123,10 @@ const ENTRIES = {
     ),
   ),
   cookies: optional(
-    leaf(
-      (input) => (typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`)),
-      { type: "boolean" },
-      "If true, each iteration stores the cookies that it receives and sends them back. Default: `false`.",
-    ),
+    flag("If true, each iteration stores the cookies that it receives and sends them back. Default: `false`."),
+  ),
+  secureLoopback: optional(
+    flag("If false, `Secure` cookies need TLS even for `localhost` and loopback addresses. Default: `true`."),
   ),
 };
 

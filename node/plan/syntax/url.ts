@@ -111,3 +111,8 @@ function checkOrigin(text: string, whole: boolean, targets: readonly string[] | 
     `must be on a target of the plan (${targets.join(", ")}), but is on ${url.origin}${hint}; if that is intended, add the origin to target`,
   );
 }
+
+/** Returns true for the host names of a URL that browsers trust without TLS. */
+export function isLoopbackHost(hostname: string): boolean {
+  return /^(?:(?:.+\.)?localhost\.?|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
+}

@@ -1,12 +1,12 @@
 // Implements the cookie jar of one iteration (RFC 6265), with limits on the number and size of cookies.
 
 import { isIP } from "node:net";
+import { isLoopbackHost } from "../../../plan/syntax/url.ts";
 import type { Cookies } from "../../base/driver.ts";
 import { trimmed } from "./grammar.ts";
 import { MAX_COOKIE_BYTES, MAX_COOKIES } from "./limits.ts";
 
 const MONTH = /jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec/i;
-const LOOPBACK_HOST = /^(?:(?:.+\.)?localhost\.?|127(?:\.\d+){3}|\[::1\])$/;
 
 interface Cookie {
   readonly name: string;
@@ -25,7 +25,7 @@ export class CookieJar implements Cookies {
   readonly #cookies = new Map<string, Cookie>();
   readonly #trustsLoopback: boolean;
 
-  /** Browsers and curl treat loopback as secure without TLS, because its traffic stays on the machine. k6 does not. */
+  /** Browsers and curl treat loopback as secure without TLS, because its traffic stays local. k6 and Artillery do not. */
   constructor(trustsLoopback = true) {
     this.#trustsLoopback = trustsLoopback;
   }
@@ -49,7 +49,7 @@ export class CookieJar implements Cookies {
   }
 
   #isSecure(url: URL): boolean {
-    return url.protocol === "https:" || (this.#trustsLoopback && LOOPBACK_HOST.test(url.hostname));
+    return url.protocol === "https:" || (this.#trustsLoopback && isLoopbackHost(url.hostname));
   }
 
   #keep(cookie: Cookie): void {

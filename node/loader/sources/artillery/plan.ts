@@ -2,6 +2,7 @@
 
 import { basename, extname } from "node:path";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { isLoopbackHost } from "../../../plan/syntax/url.ts";
 import { filled, plainName } from "../../convert/plan-text.ts";
 import type { Findings, FlowContext, Settings } from "./context.ts";
 import { type Bound, boundsOf, endpointOf, thresholdsOf } from "./ensure.ts";
@@ -72,7 +73,7 @@ export function convertScript({ file, values, environment }: Script, options: Co
     name: nameOf(file),
     target: targetsOf(settings, findings.origins, configAt.below("target")),
     ...tlsOf(config),
-    defaults: defaultsOf(config, settings),
+    defaults: defaultsOf(config, settings, findings.origins),
     ...filled("data", payloads.tables),
     ...filled("setup", setup),
     scenarios: { [name]: configAt.below("phases").gives({ ...scenarioOf(load, waitMs), flow }) },
@@ -126,12 +127,19 @@ function targetsOf({ target: whole, env }: Settings, origins: ReadonlySet<string
 }
 
 /** Each Artillery user has its own connection and cookies. */
-function defaultsOf(config: Values, { sharedHeaders, timeoutMs }: Settings): Values {
+function defaultsOf(
+  config: Values,
+  { sharedHeaders, timeoutMs, target, env }: Settings,
+  origins: ReadonlySet<string>,
+): Values {
+  const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
+  // Agents of release 0.2.0 lack the key, so it is written only where it can matter.
+  const mayBeLoopback = urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";
   return {
     headers: sharedHeaders,
     timeout: durationText(timeoutMs),
     failOn: FAIL_ON,
-    http: { cookies: true, redirects: MAX_REDIRECTS, pool },
+    http: { cookies: true, redirects: MAX_REDIRECTS, pool, ...(mayBeLoopback && { secureLoopback: false }) },
   };
 }

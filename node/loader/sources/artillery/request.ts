@@ -15,6 +15,7 @@ import type { Scope } from "./scope.ts";
 import {
   expressionOf,
   field,
+  formField,
   hasTemplate,
   jsonValue,
   presentOf,
@@ -221,10 +222,9 @@ function bodyOf(options: Values, { scope, settings }: FlowContext, at: Place): V
     return { json: jsonValue(json, scope, at.below("json")) ?? null };
   if (isMap(formData)) return { multipart: multipartOf(formData, scope, at.below("formData")) };
   if (isMap(form)) {
-    const text = (value: unknown): unknown => (Array.isArray(value) ? value.join(",") : value);
     const entries = Object.entries(form).map(([name, value]) => [
       name,
-      template(text(value), scope, at.below("form", name)),
+      formField(value, scope, at.below("form", name)),
     ]);
     return filled("form", Object.fromEntries(entries));
   }

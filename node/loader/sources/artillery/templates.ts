@@ -93,6 +93,16 @@ export function field(written: unknown, scope: Scope, at: Place): string {
   return joined(pieces, false, pieces.length === 1 ? "" : "undefined");
 }
 
+/** Artillery joins a list in a form with commas, where a plan would repeat the name. */
+export function formField(written: unknown, scope: Scope, at: Place): string {
+  if (typeof written !== "string") return template(Array.isArray(written) ? written.join(",") : written, scope, at);
+  const pieces = piecesOf(written, scope, at);
+  const value = pieces.length === 1 && typeof pieces[0] === "object" ? pieces[0].value : null;
+  if (value?.kind !== "any") return joined(pieces, false, "undefined");
+  const expression = `${value.expression} | join(',') | default(${value.expression})`;
+  return joined([{ value: { ...value, expression }, isCall: false }], false, "undefined");
+}
+
 /** Converts a JSON value whose strings and keys are templates. Under `json`, a plan needs a filter to keep a type. */
 export function jsonValue(written: unknown, scope: Scope, at: Place, filter = " | json"): unknown {
   if (Array.isArray(written)) return written.map((each, i) => jsonValue(each, scope, at.below(i), filter) ?? null);

@@ -69,6 +69,7 @@ async function respond(request, response, { pathname, searchParams }) {
   if (route === "reset") request.socket.destroy();
   else if (route === "item") json(ITEM, { "x-token": "T-1", "x-cache": "Hit from edge" });
   else if (route === "login") json({ token: "S3" }, { "set-cookie": "sid=s1; Path=/" });
+  else if (route === "secure") json({}, { "set-cookie": ["safe=1; Path=/; Secure", "plain=2; Path=/"] });
   else if (route === "page") response.writeHead(200, { "content-type": "text/html" }).end(PAGE);
   else if (route === "moved") response.writeHead(302, { location: "/arrived" }).end();
   else response.writeHead(Number(searchParams.get("status") ?? 200), { "content-type": "text/plain" }).end("fine");
