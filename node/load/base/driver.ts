@@ -29,6 +29,11 @@ export interface HttpOptions {
   readonly redirects?: { readonly max: number; readonly origins: Pick<ReadonlySet<string>, "has"> };
   /** If false, a request without a `user-agent` header is sent without one. */
   readonly addsUserAgent?: boolean;
+  /**
+   * If true, the built-in clients send `upgrade`, `expect` and any `connection` header as they are. They still send the
+   * body at once, and a 101 response still fails the request.
+   */
+  readonly passesHeaders?: boolean;
   /** Says who shares connections: all VUs of the thread, which is the default, one VU, or one iteration. */
   readonly pool?: "shared" | "per-vu" | "per-iteration";
 }

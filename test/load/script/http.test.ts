@@ -80,12 +80,14 @@ test("a request to a known URL is sent with its own method, headers and body", a
 test("a header that only the client may set is left out with one warning", async () => {
   const received = [];
   await using target = await startTarget(
-    (request, response) => received.push(request.headers.upgrade) && response.end(),
+    (request, response) => received.push(request.headers["transfer-encoding"]) && response.end(),
   );
-  using script = await load(`export default () => void http.get("${target.url}", { headers: { upgrade: "h2c" } });`);
+  using script = await load(
+    `export default () => void http.get("${target.url}", { headers: { "transfer-encoding": "chunked" } });`,
+  );
   for (const vu of [0, 1]) await script.iterate(vu);
   assert.deepEqual([received, script.logs.length], [[undefined, undefined], 1]);
-  assert.match(script.logs[0], /header Upgrade is not sent/);
+  assert.match(script.logs[0], /header Transfer-Encoding is not sent/);
 });
 
 test("a digest is that of the example in RFC 7616", () => {

@@ -31,6 +31,11 @@ const ROUTES = {
     { location: query.get("to"), "set-cookie": query.getAll("cookie") },
     "",
   ],
+  switch: ({ request }) =>
+    new Promise(() =>
+      request.socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: chat\r\nconnection: upgrade\r\n\r\n"),
+    ),
+  connection: ({ request }) => [200, {}, request.headers.connection],
   uses: ({ uses }) => [200, {}, String(uses)],
   reset: ({ request }) => new Promise(() => request.socket.resetAndDestroy()),
   digest: ({ request }) =>
@@ -68,8 +73,9 @@ export async function startServer() {
   }
 
   const handle = (request, response) => serve(request, response).catch(() => response.destroy());
+  const shouldUpgradeCallback = ({ headers }) => headers.upgrade === "websocket";
   const servers = [
-    createServer({ keepAliveTimeout: 60_000 }, handle),
+    createServer({ keepAliveTimeout: 60_000, shouldUpgradeCallback }, handle),
     createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true }, handle),
   ];
   // The key of a handshake is random.

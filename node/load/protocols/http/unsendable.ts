@@ -10,7 +10,13 @@ export function unsendable(request: PreparedRequest, isHttp2: boolean): ErrorDet
   return errorDetail("other", `not sent: ${flawOf(request, isHttp2)}`);
 }
 
-function flawOf({ method, path, headers, body }: PreparedRequest, isHttp2: boolean): string {
+/** Returns true if the request may have this one of the headers that are otherwise reserved for the client. */
+export function passesHeader({ http }: PreparedRequest, name: string): boolean {
+  return http?.passesHeaders === true && /^(?:upgrade|expect|http2-settings)$/i.test(name);
+}
+
+function flawOf(request: PreparedRequest, isHttp2: boolean): string {
+  const { method, path, headers, body } = request;
   if (!IS_TOKEN.test(method)) return "the method has a character that HTTP forbids";
   if (!IS_PATH.test(path)) return "the path has a character that HTTP forbids";
   for (let i = 0; i + 1 < headers.length; i += 2) {
@@ -18,6 +24,8 @@ function flawOf({ method, path, headers, body }: PreparedRequest, isHttp2: boole
     const value = headers[i + 1]!;
     if (!IS_TOKEN.test(name)) return "a header name has a character that HTTP forbids";
     if (!HEADER_VALUE_PATTERN.test(value)) return `header ${name} has a character that HTTP forbids`;
+    if (passesHeader(request, name) || (request.http?.passesHeaders === true && /^(?:te|connection)$/.test(name)))
+      continue;
     if (UNSENDABLE_HEADERS.has(name)) return `header ${name} is reserved for the client`;
     if (name === "te" && isHttp2 && value.toLowerCase() !== "trailers") return "HTTP/2 allows only te: trailers";
     if (name === "connection" && listOf(value).some((option) => option !== "close" && option !== "keep-alive")) {

@@ -7,7 +7,7 @@ import { MAX_CACHED_URLS } from "../vu/limits.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { ExpectedStatuses } from "./expected.ts";
-import { areEqual, sendable } from "./headers.ts";
+import { areEqual, asksForWebSocket, sendable } from "./headers.ts";
 import { ScriptOperation } from "./operation.ts";
 import { type ParsedUrl, parseUrl } from "./url.ts";
 
@@ -22,6 +22,7 @@ const MAX_CACHED_BODY_LENGTH = 4096;
 class Step {
   headers: readonly string[] = [];
   sent: readonly string[] = [];
+  needsHttp1 = false;
   request: PreparedRequest | null = null;
 }
 
@@ -57,15 +58,13 @@ export class HttpClient {
   readonly #scope: Scope;
   readonly #driver: Driver;
   readonly #http: HttpOptions;
+  readonly #http1: HttpOptions;
   readonly #network: Network | undefined;
   readonly #targets = new Map<string, Target>();
   #misses = 0;
   readonly #firstUse = new Step();
   readonly #onLeftOut = (name: string): void =>
-    this.#scope.script.logOnce(
-      "warn",
-      `The header ${name} is not sent, because the HTTP client manages its connections.`,
-    );
+    this.#scope.script.logOnce("warn", `The header ${name} is not sent, here or in k6.`);
 
   constructor(scope: Scope) {
     const { options, source } = scope.script;
@@ -76,11 +75,13 @@ export class HttpClient {
     this.#http = {
       version: "auto",
       addsUserAgent: false,
+      passesHeaders: true,
       // As in k6, the requests of a batch share one HTTP/2 connection.
       streams: 100,
       pool: options.noVUConnectionReuse ? "per-iteration" : "per-vu",
       close: options.noConnectionReuse ? "close" : "keep",
     };
+    this.#http1 = { ...this.#http, version: 1.1 };
     scope.context.protocols.driverOf("http").clientOf(this.#http);
   }
 
@@ -116,6 +117,7 @@ export class HttpClient {
     if (!areEqual(step.headers, headers)) {
       step.headers = headers;
       step.sent = sendable(headers, this.#onLeftOut);
+      step.needsHttp1 = asksForWebSocket(headers);
     } else if (step !== this.#firstUse && body === null) {
       const known = step.request;
       const isSame = known !== null && known.method === method && known.headers === step.sent;
@@ -133,7 +135,7 @@ export class HttpClient {
       keepHeaders: true,
       // The drivers would keep the latest body of each step, which may be large.
       step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
-      http: this.#http,
+      http: step.needsHttp1 ? this.#http1 : this.#http,
       network: this.#network,
     };
     if (body === null) step.request = request;

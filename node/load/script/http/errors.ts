@@ -1,6 +1,7 @@
 // Gives the failure of a request the `error` text and the `error_code` that k6 documents for it.
 
 import type { Exchange } from "../../base/driver.ts";
+import { SWITCHED_PROTOCOLS } from "../../protocols/http/h1/error-details.ts";
 
 export interface Failure {
   readonly code: number;
@@ -15,6 +16,8 @@ const HTTP2_STREAM = 1630;
 const LAST_HTTP2_CODE = 13;
 
 export const TIMED_OUT: Failure = { code: 1050, message: "request timeout" };
+/** k6 throws this whatever `throw` says, and records no sample of the request. */
+export const SWITCHED: Failure = { code: GENERIC, message: "unsupported response status: 101 Switching Protocols" };
 
 /** The arguments of a request are invalid. k6 gives such a request status 0 instead of throwing, unless told to throw. */
 export class InvalidRequest extends Error {
@@ -46,6 +49,7 @@ const BY_KIND: Readonly<Record<string, number>> = { refused: 1213, generator: 12
 
 export function failureOf(exchange: Exchange): Failure {
   const reason = exchange.reason();
+  if (reason === SWITCHED_PROTOCOLS.reason) return SWITCHED;
   const { error, resetCode } = exchange;
   const [, code, message = reason] = BY_REASON.find(([pattern]) => pattern.test(reason)) ?? [];
   if (code !== undefined) return { code, message };

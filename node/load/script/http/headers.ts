@@ -1,6 +1,5 @@
 // Handles lists of headers in which names and values alternate. Names have k6's spelling, such as `Content-Type`.
 
-import { UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
 import { bytesAsText } from "./url.ts";
 
 const MAX_CACHED_NAMES = 1000;
@@ -17,8 +16,6 @@ export function canonicalName(name: string): string {
   spellings.set(name, spelling);
   return spelling;
 }
-
-const RESERVED: ReadonlySet<string> = new Set([...UNSENDABLE_HEADERS].map(canonicalName));
 
 export function headerOf(headers: readonly string[], name: string): string | undefined {
   for (let i = 0; i < headers.length; i += 2) if (headers[i] === name) return headers[i + 1];
@@ -46,21 +43,27 @@ export function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true;
 }
 
-/**
- * Returns the headers as they are sent. Recorded scripts often have headers that only the client may set, so those are
- * left out and reported, instead of failing every request.
- */
+/** Returns the headers as they are sent. As in k6, the client alone decides how a body is framed. */
 export function sendable(headers: readonly string[], onLeftOut: (name: string) => void): string[] {
   const sent: string[] = [];
   for (let i = 0; i < headers.length; i += 2) {
     const name = headers[i]!;
     const value = headers[i + 1]!;
-    if (RESERVED.has(name) || (name === "Connection" && !/^(?:close|keep-alive)$/i.test(value))) onLeftOut(name);
+    if (name === "Transfer-Encoding") onLeftOut(name);
     // As in k6, the length is always that of the body, and an empty user agent or host means the header is not set.
     else if (name !== "Content-Length" && (value !== "" || (name !== "User-Agent" && name !== "Host")))
       sent.push(name, NEEDS_CARE.test(value) ? bytesAsText(value.replace(/^[ \t]+|[ \t]+$/g, "")) : value);
   }
   return sent;
+}
+
+/** As in k6, such a request uses HTTP/1.1 even if the target offers HTTP/2. */
+export function asksForWebSocket(headers: readonly string[]): boolean {
+  const upgrade = headerOf(headers, "Upgrade");
+  if (upgrade === undefined) return false;
+  return (
+    upgrade.toLowerCase() === "websocket" && /(?:^|[ ,])upgrade(?:$|[ ,])/i.test(headerOf(headers, "Connection") ?? "")
+  );
 }
 
 /** The clients give each byte of a header as one character, and k6 reads those bytes as UTF-8. */

@@ -10,7 +10,7 @@ import { Operation } from "../../session/operation.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";
 import { decoded } from "./decoding.ts";
-import { DECOMPRESSION, errorCodeOf, type Failure, failureOf } from "./errors.ts";
+import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
 
 /** These tags of k6 multiply the series, so a request has them only if a threshold selects by them. */
@@ -85,6 +85,10 @@ export class ScriptOperation extends Operation {
     const { arena, intervalOf } = this.context;
     const { startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
     const failure = (this.failure = exchange.error === null ? this.#decode(request, exchange) : failureOf(exchange));
+    if (failure === SWITCHED) {
+      this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
+      return false;
+    }
     const status = failure === null ? exchange.status : 0;
     const isFailed = this.#isUnexpected(status);
     const slot = this.#slotOf(status, isFailed, exchange, failure);

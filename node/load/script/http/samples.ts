@@ -6,7 +6,7 @@ import type { Exchange } from "../../base/driver.ts";
 import type { Sampler, SeriesHandle } from "../../recording/sampler.ts";
 import { metadataOf } from "../vu/metadata.ts";
 import type { Hop } from "./client.ts";
-import { errorCodeOf, type Failure } from "./errors.ts";
+import { errorCodeOf, type Failure, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
 import { protoOf, type ScriptOperation, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest } from "./request.ts";
@@ -31,6 +31,7 @@ const known = new WeakMap<ScriptOperation, Outcome[]>();
 
 export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const { request, exchange, failure } = ended;
+  if (failure === SWITCHED) return;
   const operation = ended.operation!;
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));

@@ -3,7 +3,7 @@
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { suspend } from "../contract.ts";
 import { startInStage } from "../vu/stages.ts";
-import { InvalidRequest } from "./errors.ts";
+import { InvalidRequest, SWITCHED } from "./errors.ts";
 import { startInTurn } from "./rate-limit.ts";
 import { requestOf, type ScriptRequest, type Sender } from "./request.ts";
 import { Response } from "./response.ts";
@@ -38,6 +38,7 @@ export function responseTo(request: ScriptRequest, isBlocking = false): Promise<
     const whole = new Transfer(request, (transfer) => {
       const { failure } = transfer;
       if (failure !== null) {
+        if (failure === SWITCHED) return reject(Object.assign(error ?? new Error(), { message: failure.message }));
         const text = `${request.method} "${maskUrl(transfer.hop.target.url.name)}": ${failure.message}`;
         if (error !== null) return reject(Object.assign(error, { message: text }));
         request.sender.vu.script.logOnce("warn", `Request failed: ${text}`);

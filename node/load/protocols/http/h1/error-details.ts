@@ -23,6 +23,7 @@ const FLAWS: Readonly<Record<ParseError, string>> = {
 
 export const UNSOLICITED = errorDetail("protocol", "malformed response: data arrived before the request was sent");
 export const BEHIND_FAILED = errorDetail("reset", "connection closed after an earlier response in the pipeline");
+export const SWITCHED_PROTOCOLS = errorDetail("protocol", `malformed response: ${FLAWS["switching protocols"]}`);
 const HTTP_2_ONLY = errorDetail("protocol", "the target answered HTTP/1.1 with HTTP/2");
 
 /** `bytes` is the read in which the parser found the error. */

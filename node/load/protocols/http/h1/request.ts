@@ -6,6 +6,7 @@ import type { HttpProxy } from "../../../base/network.ts";
 import { type Body, piecesOf, sizeOf } from "../../../base/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
+import { passesHeader } from "../unsendable.ts";
 import { withUserAgent } from "../user-agent.ts";
 
 /** An encoded HTTP/1.1 request, ready to be written. */
@@ -75,6 +76,7 @@ export class RequestEncoder {
     const closesAfter = closesAfterResponse(request);
     let host = this.#host;
     let closes = closesAfter;
+    let connection: string | null = null;
     let contentLength = -1;
     const authorization = this.#proxy?.authorization ?? null;
     let fields = authorization === null ? "" : `proxy-authorization: ${authorization}\r\n`;
@@ -82,12 +84,15 @@ export class RequestEncoder {
     for (let i = 0; i + 1 < sent.length; i += 2) {
       const name = sent[i]!;
       const value = sent[i + 1]!;
-      const key = keyOf(name);
+      const key = keyOf(name) ?? (passesHeader(request, name) ? name : null);
       if (key === null || !HEADER_VALUE_PATTERN.test(value)) return null;
       if (key === "host") host = value;
       else if (key === "connection") {
         const options = listOf(value);
-        if (options.some((option) => option !== "close" && option !== "keep-alive")) return null;
+        if (options.some((option) => option !== "close" && option !== "keep-alive")) {
+          if (request.http?.passesHeaders !== true) return null;
+          connection = value;
+        }
         closes ||= options.includes("close");
       } else if (key === "content-length") {
         if (!/^\d{1,15}$/.test(value)) return null;
@@ -96,7 +101,9 @@ export class RequestEncoder {
         fields += `${name}: ${value}\r\n`;
       }
     }
-    const after = ` HTTP/1.1\r\nhost: ${host}\r\nconnection: ${closes ? "close" : "keep-alive"}\r\n${fields}`;
+    if (connection !== null && closesAfter) connection += ", close";
+    connection ??= closes ? "close" : "keep-alive";
+    const after = ` HTTP/1.1\r\nhost: ${host}\r\nconnection: ${connection}\r\n${fields}`;
     return {
       method,
       headers,

@@ -336,9 +336,10 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   #begin(call: Http2Call): void {
-    if (call.connectsOnly) {
+    const { flaw } = call.message;
+    if (call.connectsOnly || flaw !== null) {
       if (this.#streams.size === 0) this.idle.onIdle(monotonicMs());
-      return call.succeed(monotonicMs());
+      return flaw === null ? call.succeed(monotonicMs()) : call.fail(flaw);
     }
     const stream = this.#streams.add(call);
     if (call.request.keepHeaders !== false) call.peer = this.#peer ??= peerOf(this.#socket, this.#isTls, "HTTP/2.0");

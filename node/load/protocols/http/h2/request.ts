@@ -5,9 +5,11 @@
 
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
+import { type ErrorDetail, errorDetail } from "../../../base/error-details.ts";
 import { type Body, Pieces } from "../../../base/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
+import { passesHeader } from "../unsendable.ts";
 import { withUserAgent } from "../user-agent.ts";
 import { STATIC } from "./static-table.ts";
 
@@ -16,6 +18,10 @@ export interface Message {
   readonly body: Uint8Array | Pieces | null;
   /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
+  /**
+   * Says which header only HTTP/1.1 can carry. The request fails for it only once the target has selected HTTP/2.
+   */
+  readonly flaw: ErrorDetail | null;
 }
 
 interface StepParts extends StepFacts {
@@ -24,6 +30,7 @@ interface StepParts extends StepFacts {
   /** The encoded headers that follow :path and do not depend on the body. */
   readonly after: Buffer;
   readonly closes: boolean;
+  readonly flaw: ErrorDetail | null;
   /** The value of the step's own `content-length` header, or -1 if it has none. */
   readonly contentLength: number;
   path: string | null;
@@ -65,7 +72,9 @@ export class RequestEncoder {
     const known = common.path === path ? common.message : null;
     // The headers depend only on the length of the body.
     const isAlike = body instanceof Uint8Array && known?.body?.length === body.length;
-    const message = isAlike ? { block: known.block, body, closes: known.closes } : messageOf(common, path, body);
+    const message = isAlike
+      ? { block: known.block, body, closes: known.closes, flaw: known.flaw }
+      : messageOf(common, path, body);
     if (message === null) return null;
     common.path = path;
     common.body = body;
@@ -78,7 +87,7 @@ export class RequestEncoder {
     const common = this.#steps.of(request);
     if (common === null || !IS_PATH.test(request.path)) return null;
     const block = Buffer.concat([common.before, blockOf([":path", request.path]), common.after]);
-    return { block, body: null, closes: common.closes };
+    return { block, body: null, closes: common.closes, flaw: common.flaw };
   }
 
   #compose(request: PreparedRequest): StepParts | null {
@@ -88,17 +97,21 @@ export class RequestEncoder {
     let authority = this.#authority;
     let closes = closesAfter;
     let contentLength = -1;
+    let flaw: ErrorDetail | null = null;
     const after: string[] = [];
     const sent = withUserAgent(headers, request.http);
     for (let i = 0; i + 1 < sent.length; i += 2) {
       const name = sent[i]!.toLowerCase();
       const value = sent[i + 1]!;
-      if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value) || UNSENDABLE_HEADERS.has(name)) return null;
-      if (name === "te" && value.toLowerCase() !== "trailers") return null;
-      if (name === "host") authority = trimmed(value);
+      if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value)) return null;
+      if (UNSENDABLE_HEADERS.has(name) && !passesHeader(request, name)) return null;
+      if (name === "upgrade" || (name === "te" && value.toLowerCase() !== "trailers")) {
+        if (value !== "") flaw = invalidHeader(sent[i]!, value);
+      } else if (name === "host") authority = trimmed(value);
       else if (name === "connection") {
         const options = listOf(value);
-        if (options.some((option) => option !== "close" && option !== "keep-alive")) return null;
+        if (options.some((option) => option !== "close" && option !== "keep-alive"))
+          flaw ??= invalidHeader(sent[i]!, value);
         closes ||= options.includes("close");
       } else if (name === "content-length") {
         if (!/^\d{1,15}$/.test(value)) return null;
@@ -107,15 +120,16 @@ export class RequestEncoder {
         after.push(name, trimmed(value));
       }
     }
+    if (flaw !== null && request.http?.passesHeaders !== true) return null;
     const before = blockOf([":method", method, ":scheme", this.#scheme, ":authority", authority]);
-    const common = { method, headers, closesAfter, before, after: blockOf(after), closes, contentLength };
+    const common = { method, headers, closesAfter, before, after: blockOf(after), closes, flaw, contentLength };
     return { ...common, path: null, body: null, message: null };
   }
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
 function messageOf(common: StepParts, path: string, written: Body | null): Message | null {
-  const { before, after, closes, contentLength, method } = common;
+  const { before, after, closes, flaw, contentLength, method } = common;
   const body = written === null ? null : bytesOf(written);
   const length = body?.length ?? 0;
   if (contentLength >= 0 && contentLength !== length) return null;
@@ -125,7 +139,12 @@ function messageOf(common: StepParts, path: string, written: Body | null): Messa
   at = writeField(block, at, ":path", path);
   at += after.copy(block, at);
   if (sendsLength) at = writeField(block, at, "content-length", String(length));
-  return { block: block.subarray(0, at), body: length === 0 ? null : body, closes };
+  return { block: block.subarray(0, at), body: length === 0 ? null : body, closes, flaw };
+}
+
+/** Only scripts can have such headers, so the words are those of k6. */
+function invalidHeader(name: string, value: string): ErrorDetail {
+  return errorDetail("other", `invalid ${name} request header: ${JSON.stringify([value])}`);
 }
 
 function bytesOf(body: Body): Uint8Array | Pieces {
