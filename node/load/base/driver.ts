@@ -109,6 +109,8 @@ export interface Peer {
   /** The version, such as "TLSv1.3", and the standard name of the cipher suite are empty without TLS. */
   readonly tlsVersion: string;
   readonly cipherSuite: string;
+  /** This is what the server stapled to the handshake, if the network asks for it. */
+  readonly ocspResponse?: Buffer | undefined;
 }
 
 /**

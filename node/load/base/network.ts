@@ -26,6 +26,8 @@ export interface Network {
   readonly flaw: RequestError | null;
   readonly isInsecure: boolean;
   readonly resumesSessions: boolean;
+  /** If true, each handshake asks the server to staple an OCSP response. */
+  readonly asksForOcsp?: boolean;
   readonly serverName: string | null;
   /** The context has the run's CA and client certificate. It is null if the run has neither. */
   readonly context: SecureContext | null;
@@ -86,6 +88,12 @@ export function networkOf(
     const flaw = new RequestError("other", `not sent: ${(error as Error).message}`);
     return { ...plain, key: flaw.reason, flaw, context: null, proxy: null };
   }
+}
+
+/** No session is resumed in this network, because a server staples its OCSP response only to a full handshake. */
+export function networkWithOcspOf(settings: Settings, inputs: Inputs): Network {
+  const network = networkOf({ ...settings, tls: { ...settings.tls, resume: false } }, inputs)!;
+  return { ...network, key: `${network.key} ocsp`, asksForOcsp: true };
 }
 
 /** Returns the hosts that an agent must allow for a plan: those of its targets after `hosts`, and that of its proxy. */

@@ -67,6 +67,11 @@ export class ProxySocket extends Duplex {
     return (this.#socket as TLSSocket).getProtocol();
   }
 
+  /** Once the connection is open, this socket speaks to the target. */
+  get inner(): Socket | null {
+    return this.#socket;
+  }
+
   getCipher(): ReturnType<TLSSocket["getCipher"]> {
     return (this.#socket as TLSSocket).getCipher();
   }

@@ -28,6 +28,7 @@ const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass th
 
 /** The sockets that are waiting for a DNS lookup. A socket itself only tells that it is not connected yet. */
 const resolving = new WeakSet<Socket>();
+const ocspResponses = new WeakMap<Socket, Buffer>();
 
 /** The destination of connections, and the TLS state that they share. */
 export interface Endpoint {
@@ -144,7 +145,10 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
     checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate),
     rejectUnauthorized: network?.isInsecure !== true,
     ...(session === null ? {} : { session }),
+    ...(network?.asksForOcsp === true && { requestOCSP: true }),
   });
+  if (network?.asksForOcsp === true)
+    socket.once("OCSPResponse", (response: Buffer | null) => response && ocspResponses.set(socket, response));
   if (network?.resumesSessions !== false) socket.on("session", (latest) => (endpoint.session = latest));
   return socket;
 }
@@ -166,11 +170,13 @@ export function openingTimeoutOf(socket: Socket): ErrorDetail | null {
 /** Describes the other end of an open socket. */
 export function peerOf(socket: Socket, isTls: boolean, protocol: Peer["protocol"]): Peer {
   const tls = isTls ? (socket as TLSSocket) : null;
+  const inner = proxies !== null && socket instanceof proxies.ProxySocket ? socket.inner : socket;
   return {
     address: socket.remoteAddress ?? "",
     port: socket.remotePort ?? 0,
     protocol,
     tlsVersion: tls?.getProtocol() ?? "",
     cipherSuite: tls?.getCipher()?.standardName ?? "",
+    ocspResponse: isTls ? ocspResponses.get(inner!) : undefined,
   };
 }

@@ -48,7 +48,7 @@ function featureAt(node: AnyNode, tested: ReadonlySet<string>): string | undefin
   if (isRead && (imported === "randomSeed" || imported === "WritableStreamDefaultWriter")) return imported;
   if (node.type !== "MemberExpression") return undefined;
   if (isTarget(node)) return replacesStandard(node) && isUnconditional(node) ? LEVEL_TWO.replacedMethod : undefined;
-  return /^(vusInitialized|toLocale(Date|Time)String)$/.exec(nameOf(node) ?? "")?.[0];
+  return /^(ocsp|vusInitialized|toLocale(Date|Time)String)$/.exec(nameOf(node) ?? "")?.[0];
 }
 
 /** A polyfill tests first whether it is needed, and on these agents it never is. */

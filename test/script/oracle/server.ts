@@ -7,6 +7,7 @@ import { createSecureServer } from "node:http2";
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { CERTIFICATE, KEY } from "../../load/certificate.ts";
 import { acceptWebSockets } from "../../support/servers/websocket.ts";
+import { STAPLES } from "./staples.ts";
 
 const PAGE = readFileSync(new URL("./scripts/data/page.html", import.meta.url));
 const SHOP = readFileSync(new URL("./scripts/data/shop.json", import.meta.url));
@@ -74,9 +75,12 @@ export async function startServer() {
 
   const handle = (request, response) => serve(request, response).catch(() => response.destroy());
   const shouldUpgradeCallback = ({ headers }) => headers.upgrade === "websocket";
+  let latestName = "";
+  const SNICallback = (name, done) => ((latestName = name), done(null));
   const servers = [
     createServer({ keepAliveTimeout: 60_000, shouldUpgradeCallback }, handle),
-    createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true }, handle),
+    // Node staples nothing after it has asked the client for another key share, as it would ask k6.
+    createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true, SNICallback, ecdhCurve: "X25519" }, handle),
   ];
   // The key of a handshake is random.
   const record = ({ method, url, headersDistinct }) =>
@@ -84,6 +88,8 @@ export async function startServer() {
   for (const server of servers) acceptWebSockets(server, record);
   for (const server of servers) server.on("connection", (socket) => sockets.add(socket)).listen(0, "127.0.0.1");
   await Promise.all(servers.map((server) => once(server, "listening")));
+  // The first label of the server's name says what is stapled.
+  servers[1].on("OCSPRequest", (_certificate, _issuer, done) => done(null, STAPLES[latestName.split(".")[0]]));
   const [port, tlsPort] = servers.map((server) => server.address().port);
   return {
     received,

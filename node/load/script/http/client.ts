@@ -1,7 +1,7 @@
 // Remembers, for all VUs of a scenario, what their requests have in common: parsed URLs, operations and encoded heads.
 
 import type { Driver, HttpOptions, PreparedRequest } from "../../base/driver.ts";
-import { type Network, networkOf } from "../../base/network.ts";
+import { type Network, networkOf, networkWithOcspOf } from "../../base/network.ts";
 import { USER_AGENT } from "../../protocols/http/user-agent.ts";
 import { MAX_CACHED_URLS } from "../vu/limits.ts";
 import type { Scope } from "../vu/scope.ts";
@@ -71,7 +71,7 @@ export class HttpClient {
     this.defaultHeaders = ["User-Agent", options.userAgent ?? USER_AGENT];
     this.#scope = scope;
     this.#driver = scope.context.protocols.driverOf("http");
-    this.#network = networkOf(scope.plan, source.resources);
+    this.#network = (readsOcsp(scope) ? networkWithOcspOf : networkOf)(scope.plan, source.resources);
     this.#http = {
       version: "auto",
       addsUserAgent: false,
@@ -141,6 +141,13 @@ export class HttpClient {
     if (body === null) step.request = request;
     return request;
   }
+}
+
+/** Other scripts are spared the larger handshakes. */
+function readsOcsp({ script, tags }: Scope): boolean {
+  const { table } = tags;
+  const isTag = table.isSelectedBy("ocsp_status") || table.recorder.sampler?.systemTags.has("ocsp_status") === true;
+  return isTag || script.mentions("ocsp");
 }
 
 const clients = new WeakMap<Scope, HttpClient>();

@@ -12,12 +12,14 @@ import type { TagSet, TagTable } from "../vu/tags.ts";
 import { decoded } from "./decoding.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
+import { ocspOf } from "./ocsp.ts";
 
 /** These tags of k6 multiply the series, so a request has them only if a threshold selects by them. */
 const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
   error: (_, failure) => failure?.message ?? "",
   error_code: (exchange, failure) => String(errorCodeOf(exchange?.status ?? 0, failure) || ""),
   ip: (exchange) => exchange?.peer?.address ?? "",
+  ocsp_status: (exchange, failure) => (failure === null ? ocspOf(exchange!.peer).status : ""),
   proto: (exchange, failure) => (failure === null ? protoOf(exchange!) : ""),
   tls_version: (exchange, failure) => (failure === null ? tlsVersionOf(exchange!) : ""),
 };

@@ -11,6 +11,7 @@ import { errorCodeOf, type Failure } from "./errors.ts";
 import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
 import { plainStepsOf, select } from "./gjson.ts";
 import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
+import { ocspOf } from "./ocsp.ts";
 import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest, Sender } from "./request.ts";
 import type { Transfer } from "./transfer.ts";
@@ -84,11 +85,7 @@ const FIELDS: Readonly<Record<string, Reader>> = {
   cookies: (answer) => responseCookiesOf(answer?.values!("set-cookie") ?? []),
   tls_version: (answer) => (answer === null ? "" : tlsVersionOf(answer)),
   tls_cipher_suite: (answer) => answer?.peer?.cipherSuite.replace(/(?<=_WITH_CHACHA20_POLY1305)_SHA256$/, "") ?? "",
-  ocsp: (answer) => {
-    // No stapled OCSP response is asked for, and k6 shows a missing one in this way.
-    const status = answer?.peer?.tlsVersion ? "unknown" : "";
-    return { produced_at: 0, this_update: 0, next_update: 0, revoked_at: 0, revocation_reason: "", status };
-  },
+  ocsp: (answer) => ({ ...ocspOf(answer?.peer) }),
 };
 
 const KEYS = [...Object.keys(FIELDS), "status", "headers", "body", "timings", "error", "error_code", "request"];

@@ -8,6 +8,7 @@ import { metadataOf } from "../vu/metadata.ts";
 import type { Hop } from "./client.ts";
 import { errorCodeOf, type Failure, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
+import { ocspOf } from "./ocsp.ts";
 import { protoOf, type ScriptOperation, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest } from "./request.ts";
 
@@ -20,7 +21,7 @@ interface Ended {
   readonly failure: Failure | null;
 }
 
-interface Outcome extends Readonly<Record<"proto" | "tls" | "ip", string | null | undefined>> {
+interface Outcome extends Readonly<Record<"proto" | "tls" | "ip" | "ocsp", string | null | undefined>> {
   readonly status: number;
   readonly series: SeriesHandle;
 }
@@ -44,12 +45,14 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
     // This is `protoOf` without its cost, and as good for telling responses apart.
     const proto = exchange!.statusLine?.().slice(0, "HTTP/1.1".length);
     const [tls, ip] = [peer?.tlsVersion, sampler.systemTags.has("ip") ? peer?.address : undefined];
+    const ocsp = peer?.ocspResponse && ocspOf(peer).status;
     series = outcomes.find(
-      (each) => each.status === status && each.proto === proto && each.tls === tls && each.ip === ip,
+      (each) =>
+        each.status === status && each.proto === proto && each.tls === tls && each.ip === ip && each.ocsp === ocsp,
     )?.series;
     if (series === undefined) {
       series = seriesOf(sampler, ended, status, failed);
-      if (outcomes.length < MAX_OUTCOMES) outcomes.push({ status, proto, tls, ip, series });
+      if (outcomes.length < MAX_OUTCOMES) outcomes.push({ status, proto, tls, ip, ocsp, series });
     }
   }
   sampler.request(series, exchange, failed, metadataOf(request.sender.vu, sampler));
@@ -68,6 +71,7 @@ function seriesOf(
     error_code: String(errorCodeOf(status, failure) || ""),
     expected_response: Number.isNaN(failed) ? "" : String(failed === 0),
     ip: exchange?.peer?.address ?? "",
+    ocsp_status: failure === null ? ocspOf(exchange!.peer).status : "",
     proto: failure === null ? protoOf(exchange!) : "",
     tls_version: failure === null ? tlsVersionOf(exchange!) : "",
   };
