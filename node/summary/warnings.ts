@@ -88,15 +88,13 @@ function warnThresholds(summary: Summary): string[] {
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
 }
 
-/** A script's selectors cannot be checked before it runs, and k6 keeps these metrics by more tags than loadswarm does. */
+/** A script's selectors cannot be checked before it runs, and these metrics lack many of the tags of a request. */
 function unmeasuredSelectors(summary: Summary): string[] {
   if (!summary.script || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds
     .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
     .map(({ metric }) => metric);
-  return [...new Set(selectors)].map((selector) => {
-    return `${selector} matched nothing; ${baseName(selector)} does not have all the tags that it has in k6`;
-  });
+  return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
 }
 
 function failedScrapes({ observed }: Summary): string[] {

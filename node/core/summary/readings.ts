@@ -18,7 +18,7 @@ import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
-import { type DeclaredMetrics, METRICS } from "../../plan/syntax/thresholds.ts";
+import { BY_SCENARIO_ONLY, type DeclaredMetrics, METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
@@ -140,12 +140,17 @@ export class Readings {
   }
 
   /**
-   * Returns the metric to read for a selector. A script records a request phase by all tags, under an internal name, if
-   * a threshold selects by tags that its scenarios do not have.
+   * Returns the metric to read for a selector. A script also records a request phase or its iterations by all tags, under
+   * an internal name, if a threshold selects by more than the scenario.
    */
   sourceOf(metric: string, tags: Tags): string {
-    const isInternal = this.read(metric, tags) === null && this.read(INTERNAL_PREFIX + metric, tags) !== null;
-    return isInternal ? INTERNAL_PREFIX + metric : metric;
+    const internal = INTERNAL_PREFIX + metric;
+    if (!BY_SCENARIO_ONLY.includes(metric) || !this.#tables.has(internal)) return metric;
+    if (Object.keys(tags).every((name) => name === "scenario")) return metric;
+    // Agents of release 0.2.0 record iterations by scenario alone, and the tags of a scenario must select theirs too.
+    const total = (name: string): number => (this.read(name) as Counter | null)?.sum ?? 0;
+    const isPartial = metric.startsWith("iteration") && total(`${INTERNAL_PREFIX}iterations`) < total("iterations");
+    return isPartial && this.read(metric, tags) !== null ? metric : internal;
   }
 
   /** Returns the sum of a metric's series that have the tags, or null if they hold no data. */

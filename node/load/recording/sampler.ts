@@ -2,6 +2,7 @@
 
 import { encodeBatch, REQUEST_VALUES, type SampleBatch, seriesText } from "../../metrics/samples/batch.ts";
 import { type MetricType, pairsOf, SYSTEM_TAGS, systemTagsOf } from "../../metrics/samples/sample.ts";
+import type { Tag } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
@@ -41,6 +42,8 @@ export class Sampler {
   customMetrics: ReadonlyMap<string, { readonly isTime: boolean }> = new Map();
   /** A VU of a script sets this to its metadata before it records a check, a group, a custom metric or its iteration. */
   metadata = "";
+  /** A VU of a script sets this to its tags before its iteration is recorded. The same tags are the same array. */
+  iterationTags: readonly Tag[] | null = null;
   readonly systemTags: ReadonlySet<string>;
   readonly #options: SamplerOptions;
   readonly #source = Math.random().toString(36);

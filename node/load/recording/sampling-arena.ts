@@ -2,7 +2,7 @@
 // without samples executes none of this.
 
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
-import { CHECKS, GROUP_DURATION } from "../../metrics/series/series.ts";
+import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -23,6 +23,8 @@ interface Traffic {
   receivedBytes: number;
 }
 
+type IterationSeries = Readonly<Record<"duration" | "iterations" | "sent" | "received", SeriesHandle>>;
+
 interface Slot {
   /** This is null if the slot has no samples. */
   readonly series: SeriesHandle | null;
@@ -32,19 +34,20 @@ interface Slot {
 
 export class SamplingArena extends Arena {
   override readonly series: SamplingRecorder;
-  readonly #scenarios: readonly (Record<"duration" | "iterations" | "dropped", SeriesHandle> & { traffic: Traffic })[];
+  readonly #scenarios: readonly { ended: IterationSeries; dropped: SeriesHandle; traffic: Traffic }[];
+  readonly #common: Tags;
+  readonly #byTags = new WeakMap<readonly Tag[], IterationSeries>();
 
   /** `group` is that of the samples which belong to no scenario, such as `::setup`. */
   constructor(shape: ArenaShape, memory: ArenaMemory, options: SamplerOptions, group = "") {
     super(shape, memory);
     const sampler = new Sampler(options);
-    const common = Object.fromEntries(runTagsOf(options.plan.script?.options));
+    const common = (this.#common = Object.fromEntries(runTagsOf(options.plan.script?.options)));
     this.series = new SamplingRecorder(memory.series, sampler, { ...common, group });
     this.#scenarios = options.plan.scenarios.map(({ name, tags: own }) => {
       const tags = { ...common, ...own, scenario: name };
       return {
-        duration: sampler.seriesOf("iteration_duration", "trend", { ...tags, group: "" }),
-        iterations: sampler.seriesOf("iterations", "counter", { ...tags, group: "" }),
+        ended: iterationSeriesOf(sampler, { ...tags, group: "" }),
         dropped: sampler.seriesOf("dropped_iterations", "counter", tags),
         traffic: this.series.trafficOf(name, { ...tags, group: "" }),
       };
@@ -53,12 +56,13 @@ export class SamplingArena extends Arena {
 
   override completed(scenario: number, durationMs: number): void {
     super.completed(scenario, durationMs);
-    const { duration, iterations, traffic } = this.#scenarios[scenario]!;
+    const { ended, traffic } = this.#scenarios[scenario]!;
     const { sampler } = this.series;
+    const series = sampler.iterationTags === null ? ended : this.#seriesWith(sampler.iterationTags);
     const atMs = monotonicMs();
-    this.series.sampleTraffic(traffic, sampler.metadata, atMs);
-    sampler.add(duration, rounded(durationMs), sampler.metadata, atMs);
-    sampler.add(iterations, 1, sampler.metadata, atMs);
+    this.series.sampleTraffic(traffic, series, sampler.metadata, atMs);
+    sampler.add(series.duration, rounded(durationMs), sampler.metadata, atMs);
+    sampler.add(series.iterations, 1, sampler.metadata, atMs);
   }
 
   override dropped(scenario: number, interval: number, reason: number, times = 1): void {
@@ -75,6 +79,23 @@ export class SamplingArena extends Arena {
   close(): void {
     this.series.close();
   }
+
+  #seriesWith(list: readonly Tag[]): IterationSeries {
+    const known = this.#byTags.get(list);
+    if (known !== undefined) return known;
+    const own = list.map(({ name, value, isReserved }) => [name, isReserved ? value : this.series.mask(value)]);
+    const tags = { ...this.#common, group: "", ...Object.fromEntries(own) };
+    return this.#byTags.getOrInsert(list, iterationSeriesOf(this.series.sampler, tags));
+  }
+}
+
+function iterationSeriesOf(sampler: Sampler, tags: Tags): IterationSeries {
+  return {
+    duration: sampler.seriesOf("iteration_duration", "trend", tags),
+    iterations: sampler.seriesOf("iterations", "counter", tags),
+    sent: sampler.seriesOf("data_sent", "counter", tags),
+    received: sampler.seriesOf("data_received", "counter", tags),
+  };
 }
 
 class SamplingRecorder extends Recorder {
@@ -139,9 +160,14 @@ class SamplingRecorder extends Recorder {
     return this.#traffic.getOrInsert(scenario, { sent, received, sentBytes: 0, receivedBytes: 0 });
   }
 
-  sampleTraffic(traffic: Traffic, metadata = "", atMs = monotonicMs()): void {
-    this.sampler.add(traffic.sent, traffic.sentBytes, metadata, atMs);
-    this.sampler.add(traffic.received, traffic.receivedBytes, metadata, atMs);
+  sampleTraffic(
+    traffic: Traffic,
+    series: Pick<Traffic, "sent" | "received"> = traffic,
+    metadata = "",
+    atMs = monotonicMs(),
+  ): void {
+    this.sampler.add(series.sent, traffic.sentBytes, metadata, atMs);
+    this.sampler.add(series.received, traffic.receivedBytes, metadata, atMs);
     traffic.sentBytes = traffic.receivedBytes = 0;
   }
 

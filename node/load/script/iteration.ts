@@ -1,12 +1,16 @@
 // One iteration of a script: it runs the VU's init code if the VU is new, calls the scenario's function, and counts the
 // outcome.
 
+import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Iteration, OnEnded } from "../session/runner.ts";
 import type { Session } from "../session/session.ts";
 import { Delay } from "./vu/event-loop.ts";
 import type { Scope } from "./vu/scope.ts";
 import type { Listener, Outcome, Vu } from "./vu/vu.ts";
+
+const TAGGED_ITERATIONS = `${INTERNAL_PREFIX}iterations`;
+const TAGGED_DURATION = `${INTERNAL_PREFIX}iteration_duration`;
 
 /** What a runner keeps for each of its VUs. */
 export interface Seat {
@@ -81,7 +85,7 @@ export class ScriptIteration implements Iteration, Listener {
         scope.recordException(outcome.text);
       }
       // As in k6, an iteration that threw is a completed one.
-      session.complete(endMs);
+      this.#complete(endMs);
       scope.script.counts.iterationsCompleted++;
     }
     const leftMs = this.#startMs + minDurationMs - endMs;
@@ -114,8 +118,17 @@ export class ScriptIteration implements Iteration, Listener {
   #countAborted(endMs: number): void {
     const { session, scope } = this.#seat;
     session.abortCalls();
-    session.complete(endMs);
+    this.#complete(endMs);
     scope.script.counts.iterationsInterrupted++;
+  }
+
+  #complete(endMs: number): void {
+    const { session, scope } = this.#seat;
+    session.complete(endMs);
+    if (!scope.tagsIterations) return;
+    const tags = this.#running!.tags!;
+    tags.table.recorder.add(tags.slotOf(TAGGED_ITERATIONS, "counter"), 1);
+    tags.table.recorder.observe(tags.slotOf(TAGGED_DURATION, "trend"), endMs - this.#startMs);
   }
 
   #countInterrupted(): void {

@@ -39,6 +39,7 @@ const ROUTES = {
   connection: ({ request }) => [200, {}, request.headers.connection],
   uses: ({ uses }) => [200, {}, String(uses)],
   reset: ({ request }) => new Promise(() => request.socket.resetAndDestroy()),
+  cancel: ({ request }) => new Promise(() => request.stream.close(8)),
   digest: ({ request }) =>
     request.headers.authorization?.startsWith("Digest ")
       ? [200, {}, "welcome"]
@@ -79,8 +80,11 @@ export async function startServer() {
   const SNICallback = (name, done) => ((latestName = name), done(null));
   const servers = [
     createServer({ keepAliveTimeout: 60_000, shouldUpgradeCallback }, handle),
-    // Node staples nothing after it has asked the client for another key share, as it would ask k6.
-    createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true, SNICallback, ecdhCurve: "X25519" }, handle),
+    // Node staples nothing after it has asked for another key share, so the server takes the first one of both tools.
+    createSecureServer(
+      { key: KEY, cert: CERTIFICATE, allowHTTP1: true, SNICallback, ecdhCurve: "X25519MLKEM768:X25519" },
+      handle,
+    ),
   ];
   // The key of a handshake is random.
   const record = ({ method, url, headersDistinct }) =>

@@ -50,6 +50,10 @@ export abstract class LastExchange implements Exchange {
     return this.last?.peer ?? null;
   }
 
+  get resetCode(): number | undefined {
+    return this.last?.resetCode;
+  }
+
   statusLine(): string {
     return this.last?.statusLine?.() ?? "";
   }

@@ -43,6 +43,11 @@ export function durationOf({ startMs, endMs, writtenMs, setup }: Exchange): numb
   return Math.max(0, endMs - startMs - setup.blockedMs - setup.connectingMs - setup.tlsMs);
 }
 
+/** In k6, the time that a request is blocked includes connecting. */
+function blockedMsOf({ blockedMs, connectingMs, tlsMs }: Setup): number {
+  return blockedMs + connectingMs + tlsMs;
+}
+
 export class ScriptOperation extends Operation {
   override readonly ifUnread: "resend" | "fail";
   readonly method: string;
@@ -54,10 +59,10 @@ export class ScriptOperation extends Operation {
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
   /** The arena keeps phases by scenario, so those that a threshold selects by tags are recorded with these tags too. */
-  readonly #selectedPhases: readonly (typeof PHASES)[number][];
+  readonly #selectedPhases: readonly { readonly phase: (typeof PHASES)[number]; readonly metric: string }[];
   /** These are pairs of a status and its slot. */
   readonly #slots: number[] = [];
-  /** With outcome tags, each status has a set of tags instead of a slot. */
+  /** With outcome tags or selected phases, each status has a set of tags. */
   #sets: Map<number, TagSet> | null = null;
 
   constructor(scope: Scope, driver: Driver, set: TagSet, method: string, expected: ExpectedStatuses | null) {
@@ -77,8 +82,10 @@ export class ScriptOperation extends Operation {
     this.method = method;
     this.expected = expected;
     this.#table = table;
-    const selected = scope.plan.thresholds.filter(({ tags }) => Object.keys(tags).length > 0);
-    this.#selectedPhases = PHASES.filter((phase) => selected.some(({ metric }) => metric === `http_req_${phase}`));
+    this.#selectedPhases = PHASES.filter((phase) => table.needsAllTags(`http_req_${phase}`)).map((phase) => ({
+      phase,
+      metric: `${INTERNAL_PREFIX}http_req_${phase}`,
+    }));
     this.#outcomeTags = Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag));
   }
 
@@ -100,8 +107,12 @@ export class ScriptOperation extends Operation {
     else if (isFailed) this.failures.request(request, exchange);
     const durationMs = durationOf(exchange);
     const waitingMs = writtenMs === 0 ? 0 : (firstByteMs > 0 ? firstByteMs : endMs) - writtenMs;
+    const sendingMs = writtenMs === 0 ? 0 : durationMs - (endMs - writtenMs);
+    const receivingMs = firstByteMs > 0 ? endMs - firstByteMs : -1;
     if (writtenMs > 0 && setup !== undefined)
-      this.#recordPhases(setup, durationMs - (endMs - writtenMs), firstByteMs > 0 ? endMs - firstByteMs : -1);
+      arena.phases(this.context.scenario, setup && { ...setup, blockedMs: blockedMsOf(setup) }, sendingMs, receivingMs);
+    if (this.#selectedPhases.length > 0)
+      this.#recordSelectedPhases(this.#setOf(status, isFailed, exchange, failure), setup, sendingMs, receivingMs);
     arena.series.timings(slot, durationMs, endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs), waitingMs);
     return isFailed;
   }
@@ -113,6 +124,8 @@ export class ScriptOperation extends Operation {
     const slot = this.#slotOf(0, isFailed, null, failure);
     arena.series.request(slot, 0, 0);
     arena.series.timings(slot, 0, 0, 0);
+    if (this.#selectedPhases.length > 0)
+      this.#recordSelectedPhases(this.#setOf(0, isFailed, null, failure), null, 0, 0);
     arena.requestEnded(intervalOf(nowMs), isFailed);
     if (isFailed) this.failures.unsent("other", `not sent: ${failure.message}`);
     observer?.onUnsent(this, "other", failure.message);
@@ -123,16 +136,18 @@ export class ScriptOperation extends Operation {
     this.failures.scriptCheck(name, request, exchange);
   }
 
-  /** In k6, the time that a request is blocked includes connecting. `receiving` is negative without a response. */
-  #recordPhases(setup: Setup | null, sending: number, receiving: number): void {
-    const connecting = setup?.connectingMs ?? 0;
-    const tlsMs = setup?.tlsMs ?? 0;
-    const blocked = setup === null ? 0 : setup.blockedMs + connecting + tlsMs;
-    this.context.arena.phases(this.context.scenario, setup && { ...setup, blockedMs: blocked }, sending, receiving);
-    if (this.#selectedPhases.length === 0) return;
-    const all = { blocked, connecting, tls_handshaking: tlsMs, sending, receiving };
-    for (const phase of this.#selectedPhases)
-      this.series.observe(`${INTERNAL_PREFIX}http_req_${phase}`, Math.max(0, all[phase]));
+  /** As in k6, a phase that a request did not reach took 0 ms. */
+  #recordSelectedPhases(set: TagSet, setup: Setup | null | undefined, sending: number, receiving: number): void {
+    const blocked = setup ? blockedMsOf(setup) : 0;
+    const all = {
+      blocked,
+      connecting: setup?.connectingMs ?? 0,
+      tls_handshaking: setup?.tlsMs ?? 0,
+      sending,
+      receiving,
+    };
+    for (const { phase, metric } of this.#selectedPhases)
+      this.#table.recorder.observe(set.slotOf(metric, "trend"), Math.max(0, all[phase]));
   }
 
   #decode({ keepBody }: PreparedRequest, exchange: Exchange): Failure | null {
@@ -152,18 +167,20 @@ export class ScriptOperation extends Operation {
   }
 
   #slotOf(status: number, isFailed: boolean, exchange: Exchange | null, failure: Failure | null): number {
-    if (this.#outcomeTags.length > 0) {
-      const start =
-        (this.#sets ??= new Map<number, TagSet>()).get(status) ?? this.#table.setOf(this.#tagsOf(status, isFailed));
-      this.#sets.set(status, start);
-      const set = this.#outcomeTags.reduce((all, tag) => all.with(tag, OUTCOME_TAGS[tag]!(exchange, failure)), start);
-      return set.slotOf(REQUESTS, "requests");
-    }
+    if (this.#outcomeTags.length > 0)
+      return this.#setOf(status, isFailed, exchange, failure).slotOf(REQUESTS, "requests");
     const slots = this.#slots;
     for (let i = 0; i < slots.length; i += 2) if (slots[i] === status) return slots[i + 1]!;
     const slot = this.context.arena.series.intern(seriesKey(REQUESTS, this.#tagsOf(status, isFailed)), "requests");
     slots.push(status, slot);
     return slot;
+  }
+
+  #setOf(status: number, isFailed: boolean, exchange: Exchange | null, failure: Failure | null): TagSet {
+    const start =
+      (this.#sets ??= new Map<number, TagSet>()).get(status) ?? this.#table.setOf(this.#tagsOf(status, isFailed));
+    this.#sets.set(status, start);
+    return this.#outcomeTags.reduce((all, tag) => all.with(tag, OUTCOME_TAGS[tag]!(exchange, failure)), start);
   }
 
   #tagsOf(status: number, isFailed: boolean): TagSet["tags"] {

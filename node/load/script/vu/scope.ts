@@ -22,6 +22,8 @@ export class Scope {
   readonly startAtMs: number;
   /** These are the failures of the exported function itself. */
   readonly failures: StepFailures;
+  /** If true, each iteration is also recorded with the tags that its VU has at its end. */
+  readonly tagsIterations: boolean;
   /** If true, `sleep` takes no time. An observer still hears how long it would have taken. */
   skipsThinking = false;
   readonly #untagged: TagSet;
@@ -38,6 +40,8 @@ export class Scope {
     this.tags = table.setOf(reservedTags({ ...script.options.tags, ...own }));
     this.startAtMs = context.timing?.startAtMs ?? Date.now();
     this.failures = new StepFailures(series, scenario?.name ?? "", name, NO_EVALUATION);
+    const isSelected = table.needsAllTags("iterations") || table.needsAllTags("iteration_duration");
+    this.tagsIterations = isSelected && script.source.bundle.modules.includes("k6/execution");
     this.#untagged = table.setOf([]);
   }
 

@@ -16,6 +16,7 @@ export class TagTable {
   readonly observer: Observer | null;
   readonly #code: string;
   readonly #selected = new Map<string, Set<string>>();
+  readonly #metricsByAllTags: ReadonlySet<string>;
   readonly #sets = new Map<string, TagSet>();
   /** This counts the links between sets too, because many values may be masked into one set. */
   #entries = 0;
@@ -24,6 +25,8 @@ export class TagTable {
     this.recorder = arena.series;
     this.observer = observer;
     this.#code = code;
+    const selecting = thresholds.filter(({ tags }) => Object.keys(tags).some((name) => name !== "scenario"));
+    this.#metricsByAllTags = new Set(selecting.map(({ metric }) => metric));
     for (const [name, value] of thresholds.flatMap(({ tags }) => Object.entries(tags)))
       this.#selected.set(name, (this.#selected.get(name) ?? new Set<string>()).add(value));
   }
@@ -41,6 +44,11 @@ export class TagTable {
   /** Returns true if a threshold selects by this tag. */
   isSelectedBy(name: string): boolean {
     return this.#selected.has(name);
+  }
+
+  /** Returns true if a threshold selects this metric by more than its scenario, which is all that the arena keeps of some. */
+  needsAllTags(metric: string): boolean {
+    return this.#metricsByAllTags.has(metric);
   }
 
   /**

@@ -172,7 +172,10 @@ export class Vu implements VuHost, LoopOwner {
   #end(outcome: Outcome): void {
     const listener = this.#listener;
     this.#listener = null;
-    if (this.#sampler !== null) this.#sampler.metadata = metadataOf(this, this.#sampler);
+    if (this.#sampler !== null) {
+      this.#sampler.metadata = metadataOf(this, this.#sampler);
+      this.#sampler.iterationTags = this.tags!.tags;
+    }
     listener?.onOutcome(outcome);
   }
 }
