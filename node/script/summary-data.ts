@@ -76,7 +76,7 @@ export function summaryData(summary: Summary, context: SummaryContext = {}): K6S
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Returns the built-in metrics of k6 that the summary keeps outside its `metrics`. */
-function totalsOf({ requests, iterations, checks, durationSeconds }: Summary): Record<string, Metric> {
+function totalsOf({ requests, iterations, checks, durationSeconds, script }: Summary): Record<string, Metric> {
   const counter = (count: number): Metric => ({
     type: "counter",
     count,
@@ -93,7 +93,8 @@ function totalsOf({ requests, iterations, checks, durationSeconds }: Summary): R
     checks: rate(sum(results.map(({ passes }) => passes)), sum(results.map(({ fails }) => fails))),
     data_received: counter(requests.bytesReceived),
     data_sent: counter(requests.bytesSent),
-    dropped_iterations: counter(sum(Object.values(iterations.dropped))),
+    // The summary of a script lists this metric itself if it has samples.
+    dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
     http_req_failed: rate(requests.failed, requests.total - requests.failed),
     http_reqs: counter(requests.total),
     iterations: counter(iterations.completed),

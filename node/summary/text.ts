@@ -200,7 +200,10 @@ function requests(summary: Summary, style: Style): string[] {
 
 function execution(summary: Summary, style: Style): string[] {
   const { started, completed, dropped } = summary.iterations;
-  const droppedTotal = Object.values(dropped).reduce((sum, count) => sum + count, 0);
+  const ofScript = summary.metrics["dropped_iterations"] as { count: number } | undefined;
+  const droppedTotal = summary.script
+    ? (ofScript?.count ?? 0)
+    : Object.values(dropped).reduce((sum, count) => sum + count, 0);
   const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);

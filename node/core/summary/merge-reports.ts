@@ -54,7 +54,7 @@ export interface Merged {
 }
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
-export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP): Merged {
+export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP, isStopped = false): Merged {
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals({ scenarios: 1, steps: 0, checks: 0 }).scenarios;
   const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));
@@ -69,7 +69,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   const readings = new Readings(
     [
       ...(plan.script === undefined ? [] : vuSeries(plan, intervals)),
-      ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals)),
+      ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals, isStopped)),
       ...released.series,
       ...(totals.series ?? []),
       ...(delivery?.series ?? []),

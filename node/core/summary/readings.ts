@@ -1,6 +1,6 @@
 // Computes the value of any metric, built-in or custom, over the series that a selector's tags match.
 
-import { PHASES, type ScenarioTotals } from "../../metrics/results.ts";
+import { DROP_REASONS, PHASES, type ScenarioTotals } from "../../metrics/results.ts";
 import { addExactly, type ExactSum } from "../../metrics/series/exact-sum.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type {
@@ -78,12 +78,20 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
 ]);
 
 /** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
-export function scenarioSeries({ script }: Plan, scenario: Scenario, totals: ScenarioTotals): Series[] {
+export function scenarioSeries(
+  { script }: Plan,
+  scenario: Scenario,
+  totals: ScenarioTotals,
+  isStopped: boolean,
+): Series[] {
+  // As in k6, the fixed iterations that a stop or an abort leaves are no samples. The ledger still has them.
+  const leavesRest = isStopped && script !== undefined && "iterations" in scenario.executor;
+  const left = leavesRest ? (totals.dropped[DROP_REASONS.indexOf("stopped")] ?? 0) : 0;
   const ofScript = Object.entries(script?.options["tags"] ?? {}).map(([name, value]) => [name, String(value)]);
   const tags = reservedTags({ ...Object.fromEntries(ofScript), ...scenarioTags(scenario) });
   const values: [string, Reading][] = [
     ["iterations", counter(totals.completed)],
-    ["dropped_iterations", counter(sum(totals.dropped))],
+    ["dropped_iterations", counter(sum(totals.dropped) - left)],
     ["iteration_duration", trend(totals.iterationDuration)],
     ["pacing_error", trend(totals.pacing)],
     // A peer's list of phases may be shorter than PHASES.

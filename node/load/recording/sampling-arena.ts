@@ -1,6 +1,7 @@
 // An arena that also passes what it records to a sampler. It overrides the methods of the ordinary one, so that a run
 // without samples executes none of this.
 
+import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
 import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../base/clock.ts";
@@ -34,7 +35,12 @@ interface Slot {
 
 export class SamplingArena extends Arena {
   override readonly series: SamplingRecorder;
-  readonly #scenarios: readonly { ended: IterationSeries; dropped: SeriesHandle; traffic: Traffic }[];
+  readonly #scenarios: readonly {
+    ended: IterationSeries;
+    dropped: SeriesHandle;
+    leavesRest: boolean;
+    traffic: Traffic;
+  }[];
   readonly #common: Tags;
   readonly #byTags = new WeakMap<readonly Tag[], IterationSeries>();
 
@@ -44,11 +50,12 @@ export class SamplingArena extends Arena {
     const sampler = new Sampler(options);
     const common = (this.#common = Object.fromEntries(runTagsOf(options.plan.script?.options)));
     this.series = new SamplingRecorder(memory.series, sampler, { ...common, group });
-    this.#scenarios = options.plan.scenarios.map(({ name, tags: own }) => {
+    this.#scenarios = options.plan.scenarios.map(({ name, tags: own, executor }) => {
       const tags = { ...common, ...own, scenario: name };
       return {
         ended: iterationSeriesOf(sampler, { ...tags, group: "" }),
         dropped: sampler.seriesOf("dropped_iterations", "counter", tags),
+        leavesRest: options.plan.script !== undefined && "iterations" in executor,
         traffic: this.series.trafficOf(name, { ...tags, group: "" }),
       };
     });
@@ -67,7 +74,9 @@ export class SamplingArena extends Arena {
 
   override dropped(scenario: number, interval: number, reason: number, times = 1): void {
     super.dropped(scenario, interval, reason, times);
-    this.series.sampler.add(this.#scenarios[scenario]!.dropped, times);
+    const { dropped, leavesRest } = this.#scenarios[scenario]!;
+    // As in k6, the fixed iterations that a stop or an abort leaves are no samples.
+    if (!leavesRest || DROP_REASONS[reason] !== "stopped") this.series.sampler.add(dropped, times);
   }
 
   override refused(scenario: number, interval: number, target: number): void {

@@ -29,10 +29,6 @@ const loadswarm: Tool = async (name, flags, env) => {
 /** Each function turns k6's outcome into ours. docs/from-k6.md lists these differences. */
 const BY_DESIGN = {
   "options/abort-on-fail.js": (k6) => ({ ...k6, exitCode: 108 }),
-  "lifecycle/abort.js": (k6) => ({
-    ...k6,
-    metrics: { ...k6.metrics, dropped_iterations: { count: 7 } },
-  }),
 };
 
 // The processes that run scripts have a compile cache only if this one has.

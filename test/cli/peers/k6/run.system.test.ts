@@ -152,3 +152,24 @@ it("runs on a swarm with --to, and exits with 105 when it is interrupted", async
   client.kill("SIGINT");
   assert.deepEqual(await once(client, "exit"), [105, null]);
 });
+
+it("leaves the rest of aborted iterations out of dropped_iterations, and keeps them in the ledger", async () => {
+  const scriptOf = (body) => `export const options = {
+      iterations: 1000,
+      thresholds: { dropped_iterations: ["count==0"], http_reqs: [{ threshold: "count<3", abortOnFail: true }] },
+    };
+    export default function () { exec.vu.metrics.tags.kind = "own"; get("load"); ${body}; }`;
+  for (const [body, expected] of [
+    ["sleep(0.2)", 99],
+    ["if (__ITER === 1) exec.test.abort()", 108],
+  ]) {
+    const line = "k6 run -o json=samples.json --summary-export export.json test.js";
+    const { code, stdout, urls, file } = await run(line, scriptOf(body));
+    assert.equal(code, expected);
+    assert.deepEqual(JSON.parse(file("export.json")).metrics.dropped_iterations.thresholds, { "count==0": false });
+    assert.ok(stdout.includes(`scheduled 1000 = started ${urls.length} + dropped ${1000 - urls.length} `), stdout);
+    assert.doesNotMatch(stdout, /dropped_iterations\.+: [1-9]/);
+    assert.doesNotMatch(file("samples.json"), /"metric":"dropped_iterations"/);
+    assert.match(file("samples.json"), /"metric":"iterations".*"kind":"own"/);
+  }
+});
