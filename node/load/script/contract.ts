@@ -46,9 +46,21 @@ export const DIRECT_EVAL_MARK = "/*direct*/";
 
 /** An object that builds its fields when they are read, so that they are not its own properties at first. */
 export abstract class LazyFields {
-  /** Makes them its own, because the script is about to copy or list them. */
+  /** Turns it into a plain object that has them all, because the script is about to copy or list them. */
   abstract listFields(): void;
 }
+
+// The compiler cannot see into every library. But one that copies values of any kind first asks what kind it has got.
+for (const name of ["constructor", Symbol.toStringTag])
+  Object.defineProperty(LazyFields.prototype, name, {
+    get(this: LazyFields): unknown {
+      this.listFields();
+      return Reflect.get(Object.prototype, name);
+    },
+    set(this: LazyFields, value: unknown) {
+      Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+    },
+  });
 
 /** The compiled code of each async function of the script ends with this comment and a closing brace. */
 export const ASYNC_MARK = "/*async*/";

@@ -8,7 +8,7 @@ import { STANDARD } from "../../load/script/program/realm.ts";
 import type { Refuse } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
 import { type ModuleOptions, ModuleRewriter } from "./modules.ts";
-import { mayBeResponse } from "./responses.ts";
+import { mayBeResponse, methodCallsOf, responsesListedBy } from "./responses.ts";
 import { dependsOnVu, isCopied, replacesStandard, sharedObjectAt } from "./shared-objects.ts";
 import { asksForGlobalObject, isCallee, isClass, isDirectEval, isGlobal, isTarget, listedBy } from "./syntax.ts";
 import { makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
@@ -60,9 +60,11 @@ export class LinkingRewriter {
     this.#usesOpen = globals.some(({ name }) => name === "open");
     for (const node of globals) if (isTarget(node)) this.#replacedNames.add(node.name);
     if (edits.code.includes("randomSeed")) this.#replacedNames.add("Math");
+    const calls = methodCallsOf(nodes);
     for (const node of nodes) {
       if (node.type === "CallExpression") this.#defineStandard(node, nodes);
-      for (const value of listedBy(node)) if (mayBeResponse(value)) this.#listed.add(value);
+      if (node.type === "CallExpression") for (const value of responsesListedBy(node)) this.#listed.add(value);
+      for (const value of listedBy(node)) if (mayBeResponse(value, calls)) this.#listed.add(value);
       if (node.type !== "MemberExpression" || !isTarget(node)) continue;
       if (isGlobal(node.object, "globalThis") || isGlobal(node.object, "global")) {
         this.#replacedNames.add(nameOf(node) ?? "");

@@ -3,10 +3,12 @@
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";
-import { type Binding, isCallee, isFunction, nameOf } from "./syntax.ts";
+import { type Binding, isCallee, isFunction, nameOf, type Of } from "./syntax.ts";
 
 const NAME_OF_RESPONSE = /^(r|res\d*|req(uest)?)$|(?<![a-z])res(p|ponse)?s?\d*$|[a-z]Res(p|ponse)?s?\d*$/;
 const FIELD_OF_RESPONSE = /^(status|status_text|timings|error_code|json|html)$/;
+/** Libraries give such names to the functions that copy or list their argument. */
+const NAME_OF_LISTING = /assign|clone|copy|defaults|entries|extend|keys|merge|omit|pairs|pickBy|values|^for(In|Own)/i;
 
 /** Tells whether the value comes straight from a call of k6/http. */
 export function isResponse(node: AnyNode | null | undefined): boolean {
@@ -16,11 +18,30 @@ export function isResponse(node: AnyNode | null | undefined): boolean {
   return node?.type === "CallExpression" && builtInOf(node.callee)?.module === "k6/http";
 }
 
+/** Returns the responses that a call passes to a function which, by its name, copies or lists them. */
+export function responsesListedBy({ callee, arguments: all }: Of<"CallExpression">): AnyNode[] {
+  const named = callee.type === "CallExpression" ? callee.callee : callee;
+  const name = named.type === "Identifier" ? named.name : nameOf(named);
+  return NAME_OF_LISTING.test(name ?? "") ? all.filter(isResponse) : [];
+}
+
+/** Holds the calls of methods by the name of the method. */
+export type MethodCalls = ReadonlyMap<string | undefined, readonly Of<"CallExpression">[]>;
+
+export function methodCallsOf(nodes: readonly AnyNode[]): MethodCalls {
+  const calls = nodes.filter((node) => node.type === "CallExpression" && node.callee.type === "MemberExpression");
+  return Map.groupBy(calls as Of<"CallExpression">[], ({ callee }) => nameOf(callee));
+}
+
 /** Follows variables, arguments and the results of functions, and otherwise goes by names and by the fields read. */
-export function mayBeResponse(node: AnyNode | null | undefined, seen = new Set<Binding>()): boolean {
+export function mayBeResponse(
+  node: AnyNode | null | undefined,
+  calls: MethodCalls,
+  seen = new Set<Binding>(),
+): boolean {
   if (isResponse(node)) return true;
   if (node?.type === "MemberExpression")
-    return nameOf(node) === undefined ? mayBeResponse(node.object, seen) : NAME_OF_RESPONSE.test(nameOf(node)!);
+    return nameOf(node) === undefined ? mayBeResponse(node.object, calls, seen) : NAME_OF_RESPONSE.test(nameOf(node)!);
   if (node?.type === "CallExpression") {
     const functions = node.callee.type === "Identifier" ? (node.callee.binding?.values ?? []) : [];
     return functions.some((each) => each && isFunction(each) && resultsOf(each.body).some(isResponse));
@@ -35,7 +56,7 @@ export function mayBeResponse(node: AnyNode | null | undefined, seen = new Set<B
     binding.reads.some(
       ({ parent }) => parent.type === "MemberExpression" && FIELD_OF_RESPONSE.test(nameOf(parent) ?? ""),
     ) ||
-    [...binding.values, ...argumentsFor(declaration)].some((value) => mayBeResponse(value, seen))
+    [...binding.values, ...argumentsFor(declaration, calls)].some((value) => mayBeResponse(value, calls, seen))
   );
 }
 
@@ -44,12 +65,20 @@ function resultsOf(body: AnyNode): (AnyNode | null | undefined)[] {
   return body.body.flatMap((statement) => (statement.type === "ReturnStatement" ? [statement.argument] : []));
 }
 
-/** Returns what the calls of a named function pass for one of its parameters. */
-function argumentsFor(parameter: AnyNode | undefined): (AnyNode | undefined)[] {
+/** Returns what the calls of a named function or of a method pass for one of its parameters. */
+function argumentsFor(parameter: AnyNode | undefined, calls: MethodCalls): (AnyNode | undefined)[] {
   const owner = parameter?.parent;
   if (owner === undefined || !isFunction(owner)) return [];
   const name = owner.parent.type === "VariableDeclarator" ? owner.parent.id : owner.id;
   const position = (owner.params as AnyNode[]).indexOf(parameter!);
   const callees = name?.type === "Identifier" ? (name.binding?.reads.filter(isCallee) ?? []) : [];
-  return callees.map(({ parent }) => ("arguments" in parent ? parent.arguments[position] : undefined));
+  const { parent: holder } = owner;
+  const member = holder.type === "AssignmentExpression" ? holder.left : holder;
+  const isMethod = /^(MemberExpression|MethodDefinition|Property|PropertyDefinition)$/.test(member.type);
+  // Any object may have a method of this name, so only what certainly is a response counts.
+  const ofMethod = (isMethod && calls.get(nameOf(member) ?? "")) || [];
+  return [
+    ...callees.map(({ parent }) => ("arguments" in parent ? parent.arguments[position] : undefined)),
+    ...ofMethod.map((call) => call.arguments[position]).filter(isResponse),
+  ];
 }

@@ -56,7 +56,7 @@ class RequestView extends LazyFields {
   }
 
   listFields(): void {
-    makeOwn(this, RequestView.prototype, ["headers", "body", "cookies"]);
+    if (#transfer in this) makePlain(this, RequestView.prototype, ["headers", "body", "cookies"]);
   }
 
   toJSON(): object {
@@ -64,13 +64,20 @@ class RequestView extends LazyFields {
   }
 }
 
-/** Gives the object the prototype's accessors, and its methods bound, as enumerable properties of its own. */
-function makeOwn(object: object, prototype: object, names: readonly string[]): void {
+/**
+ * Gives the object the prototype's accessors and methods, bound, as enumerable properties of its own. It then loses that
+ * prototype, because a copy that inherits from it would lack the private fields.
+ */
+function makePlain(object: object, prototype: object, names: readonly string[]): void {
   for (const name of names.filter((each) => !Object.hasOwn(object, each))) {
     const inherited = Object.getOwnPropertyDescriptor(prototype, name)!;
-    const bound = typeof inherited.value === "function" && { value: inherited.value.bind(object) };
-    Object.defineProperty(object, name, { ...inherited, ...bound, enumerable: true });
+    const bound = Object.entries(inherited).map(([key, part]) => [
+      key,
+      typeof part === "function" ? part.bind(object) : part,
+    ]);
+    Object.defineProperty(object, name, { ...Object.fromEntries(bound), enumerable: true });
   }
+  Object.setPrototypeOf(object, Object.prototype);
 }
 
 type Reader = (answer: Exchange | null, transfer: Transfer | null) => unknown;
@@ -130,8 +137,9 @@ export class Response extends LazyFields {
       Object.defineProperty(this.prototype, name, { enumerable: true });
   }
 
-  /** Lists a failed check among the run's failures, unless the failure of its request says the same. */
-  static explainFailedCheck(response: Response, name: string): void {
+  /** If the checked value is a response, lists the check among the run's failures, unless its request is there already. */
+  static explainFailedCheck(response: unknown, name: string): void {
+    if (typeof response !== "object" || response === null || !(#transfer in response)) return;
     const answer = response.#answer();
     const transfer = response.#transfer!;
     if (answer !== null && answer.status < 400)
@@ -210,7 +218,7 @@ export class Response extends LazyFields {
   }
 
   listFields(): void {
-    makeOwn(this, Response.prototype, [...KEYS, ...METHODS]);
+    if (#transfer in this) makePlain(this, Response.prototype, [...KEYS, ...METHODS]);
   }
 
   override hasOwnProperty(name: PropertyKey): boolean {
@@ -249,6 +257,9 @@ export class Response extends LazyFields {
     );
   }
 }
+
+// The accessor of LazyFields takes the place of these.
+for (const { prototype } of [Response, RequestView]) Reflect.deleteProperty(prototype, "constructor");
 
 function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: ScriptRequest): unknown {
   if (responseType === "none" || answer.status === 204 || answer.status === 304) return null;

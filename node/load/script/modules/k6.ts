@@ -82,7 +82,7 @@ function record(tags: TagSet, slot: number, name: string, value: unknown, result
   const passed = Boolean(result);
   tags.table.recorder.hit(slot, passed);
   tags.table.observer?.onCheck(name, passed, null);
-  if (!passed && value instanceof Response) Response.explainFailedCheck(value, name);
+  if (!passed) Response.explainFailedCheck(value, name);
   return passed;
 }
 
