@@ -10,7 +10,11 @@ import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { awsIdentity } from "../../metrics/remote-write/aws-identity.ts";
 import { azureIdentity } from "../../metrics/remote-write/azure-identity.ts";
 import type { Protocol } from "../../metrics/remote-write/receiver-response.ts";
-import { OWN_HEADERS, type ReceiverSettings } from "../../metrics/remote-write/receiver-settings.ts";
+import {
+  K6_SIGV4_VARIABLES,
+  OWN_HEADERS,
+  type ReceiverSettings,
+} from "../../metrics/remote-write/receiver-settings.ts";
 import { QUEUE } from "../../metrics/remote-write/send-queue.ts";
 import type { HistogramMode } from "../../metrics/remote-write/series-table.ts";
 import { TREND_STATS_HINT, type TrendStat, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
@@ -62,7 +66,7 @@ export const REMOTE_WRITE_DEFAULTS = {
 } as const;
 
 /** Returns the validated remote write settings, or null if remote write is disabled. Throws CONFIG_INVALID. */
-export function checkRemoteWrite(config: RemoteWriteConfig | null): CheckedRemoteWrite | null {
+export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process.env): CheckedRemoteWrite | null {
   if (config === null || config.url === null || config.url === "") return null;
   const url = checkPushUrl(config.url, "--remote-write-url", {
     example: "http://prometheus:9090/api/v1/write",
@@ -82,7 +86,7 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null): CheckedRemot
       url: url.href,
       headers: headersOf(config.headers),
       authorization: authorizationOf(config),
-      ...identityOf(config, url),
+      ...identityOf(config, url, env),
       ...certificatesOf(config),
       insecure: config.insecure,
     },
@@ -119,12 +123,21 @@ function headersOf(entries: readonly string[]): Record<string, string> {
   return headers;
 }
 
-function identityOf({ auth, user, tokenFile }: RemoteWriteConfig, url: URL): Pick<ReceiverSettings, "identity"> {
+function identityOf(
+  { auth, user, tokenFile }: RemoteWriteConfig,
+  url: URL,
+  env: NodeJS.ProcessEnv,
+): Pick<ReceiverSettings, "identity"> {
   if (!auth) return {};
   const cloud = oneOf(auth, ["sigv4", "azure"], "--remote-write-auth");
   if (user !== null || tokenFile !== null)
     throw invalid("--remote-write-auth cannot be used with a user or a token file", "give only one of them");
-  return { identity: cloud === "sigv4" ? awsIdentity(url, process.env) : azureIdentity(process.env) };
+  return { identity: cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env)) : azureIdentity(env) };
+}
+
+function awsVariablesOf(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const [region, id, secret] = K6_SIGV4_VARIABLES.map((name) => env[name]);
+  return region && id && secret ? { AWS_REGION: region, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } : env;
 }
 
 /** The credential files are read again before every push, because service account tokens rotate at run time. */

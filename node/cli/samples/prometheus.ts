@@ -19,6 +19,7 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
   const given = { "remote-write-histograms": "classic", ...remoteWriteVariables(io, true) };
   const config = checkRemoteWrite(
     pushConfig({ ...defaults, ...given } as Parameters<typeof pushConfig>[0]).remoteWrite,
+    io.env,
   )!;
   const marksStale = booleanOf(io.env["K6_PROMETHEUS_RW_STALE_MARKERS"], "K6_PROMETHEUS_RW_STALE_MARKERS");
   const hasHistograms = config.histograms === "native";

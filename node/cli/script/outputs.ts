@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import { K6_SIGV4_VARIABLES } from "../../metrics/remote-write/receiver-settings.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
@@ -12,6 +13,7 @@ import { warn } from "../warnings.ts";
 export interface RemoteWriteValues {
   "remote-write-url"?: string;
   "remote-write-interval"?: number;
+  "remote-write-auth"?: string;
   "remote-write-user"?: string;
   "remote-write-password-file"?: string;
   "remote-write-token-file"?: string;
@@ -82,11 +84,21 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">, hasK6Names:
     if (!variable.startsWith(PREFIX) || !value) continue;
     const name = variable.slice(PREFIX.length);
     if (name.startsWith("HEADERS_")) headers.push(`${name.slice("HEADERS_".length)}=${value}`);
+    else if (K6_SIGV4_VARIABLES.includes(variable)) values["remote-write-auth"] = "sigv4";
     else if (name === "TREND_STATS" && !hasK6Names)
       warn(`${variable} has no effect: trends are pushed as histograms`, io);
     else if (Object.hasOwn(VARIABLES, name)) Object.assign(values, VARIABLES[name]!(value));
     else warn(`${variable} has no effect`, io);
   }
+  const missing = K6_SIGV4_VARIABLES.filter((variable) => !io.env[variable]);
+  if (values["remote-write-auth"] !== undefined && missing.length > 0)
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `signing with SigV4 also needs ${missing.join(" and ")}`,
+      "Set all three variables, or none.",
+    );
+  if (!/^[a-z\d-]*$/.test(io.env[`${PREFIX}SIGV4_REGION`] ?? ""))
+    throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
   if (headers.length > 0) values["remote-write-header"] = [...(values["remote-write-header"] ?? []), ...headers];
   return values;
 }

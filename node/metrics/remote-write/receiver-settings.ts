@@ -41,3 +41,8 @@ export const OWN_HEADERS: readonly string[] = [
   "user-agent",
   "x-prometheus-remote-write-version",
 ];
+
+/** k6 signs pushes with these three variables. They take the place of Amazon's own. */
+export const K6_SIGV4_VARIABLES = ["REGION", "ACCESS_KEY", "SECRET_KEY"].map(
+  (name) => `K6_PROMETHEUS_RW_SIGV4_${name}`,
+);
