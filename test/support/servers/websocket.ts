@@ -14,6 +14,8 @@ const ROUTES = {
       for (const each of JSON.parse(data)) {
         if (typeof each === "number") socket.close(each, "as asked");
         else if (each === "drop") socket.terminate();
+        else if (each === "reset") socket._socket.resetAndDestroy();
+        else if (each === "invalid") socket._socket.write(Buffer.from([0x83, 0]));
         else if (each === "ping") socket.ping("there?");
         else socket.send(typeof each === "string" ? each : JSON.stringify(each));
       }

@@ -56,7 +56,7 @@ const PROTOCOLS = ["http/1.1"];
 
 const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");
 const CLOSED_EARLY = errorDetail("reset", "connection closed during the WebSocket handshake");
-const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a close frame");
+export const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a close frame");
 const NOT_CLOSED = timedOut("waiting for the server's close frame");
 
 export class Connection implements FrameSink {

@@ -203,11 +203,11 @@ export class Link implements Caller, Adopter, Waiter {
     this.#vu.session!.context.gate.wait(this);
   }
 
-  /** A script may send before it has seen that the server closed. That message goes nowhere, and is not counted. */
+  /** A script may send before it has seen that the server closed. That message goes nowhere, but k6 counts it. */
   #send(payload: string | Uint8Array): void {
+    this.count("ws_msgs_sent");
     if (this.#connection!.state !== "open") return;
     this.#connection!.send(payload, typeof payload === "string");
-    this.count("ws_msgs_sent");
     this.#recordTraffic();
   }
 

@@ -1,6 +1,7 @@
 // The module `k6/ws`. Its `connect` blocks the VU, and runs the socket's handlers and timers until the socket closes.
 
 import type { Exchange } from "../../base/driver.ts";
+import { CLOSED_ABRUPTLY, type Closure } from "../../protocols/ws/connection.ts";
 import { CODES } from "../../protocols/ws/frames.ts";
 import { resume, type Steps, suspend } from "../contract.ts";
 import { responseHeadersOf } from "../http/headers.ts";
@@ -10,6 +11,8 @@ import { errorTextOf, Link, type LinkEvent } from "./link.ts";
 import { paramsOf, type SocketParams } from "./params.ts";
 
 type Handler = (...args: unknown[]) => unknown;
+
+const CLOSE_SENT = "websocket: close sent";
 
 export function wsModule(vu: Vu): object {
   return {
@@ -89,12 +92,20 @@ class SocketLoop {
       this.#link.count("ws_msgs_received");
       yield* this.#emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data);
     } else if (event.type === "task") yield event.run();
-    else if (event.type === "closed") {
-      const { code, reason } = event.closure;
-      const text = errorTextOf(event.closure);
-      if (text !== null) yield* this.#emit("error", { code, text: reason, ...errorOf(text) });
-      yield* this.#close(code);
-    } else yield* this.#emit(event.type);
+    else if (event.type === "closed") yield* this.#onClosed(event.closure);
+    else yield* this.#emit(event.type);
+  }
+
+  *#onClosed(closure: Closure): Steps<void> {
+    const { code, reason, error } = closure;
+    // After a reset or an invalid frame, k6 closes as if the script had, and reports that it could not say so.
+    if (error !== null && error !== CLOSED_ABRUPTLY) {
+      yield* this.#emit("error", errorOf(error.kind === "protocol" ? CLOSE_SENT : error.reason));
+      return yield* this.#close(CODES.GOING_AWAY);
+    }
+    const text = errorTextOf(closure);
+    if (text !== null) yield* this.#emit("error", { code, text: reason, ...errorOf(text) });
+    yield* this.#close(code);
   }
 
   *#emit(name: string, ...args: unknown[]): Steps<void> {
@@ -112,15 +123,20 @@ class SocketLoop {
   #socket(): object {
     const link = this.#link;
     const whileOpen = (write: () => void): unknown =>
-      this.#closeCode === null ? write() : resume(this.#emit("error", errorOf("websocket: close sent")));
+      this.#closeCode === null ? write() : resume(this.#emit("error", errorOf(CLOSE_SENT)));
+    const send = (payload: string | Uint8Array): unknown => {
+      // As in k6, a message counts even if it cannot be sent.
+      if (this.#closeCode !== null) link.count("ws_msgs_sent");
+      return whileOpen(() => link.send(payload));
+    };
     return {
       on: (name: unknown, handler: unknown): void => {
         if (typeof handler !== "function") return;
         this.#handlers.set(String(name), [...(this.#handlers.get(String(name)) ?? []), handler as Handler]);
       },
-      send: (message: unknown) => whileOpen(() => link.send(String(message ?? ""))),
+      send: (message: unknown) => send(String(message ?? "")),
       sendBinary(message: unknown): unknown {
-        if (message instanceof ArrayBuffer) return whileOpen(() => link.send(new Uint8Array(message)));
+        if (message instanceof ArrayBuffer) return send(new Uint8Array(message));
         const type = message === undefined || message === null ? message : message.constructor?.name;
         throw new Error(`expected ArrayBuffer as argument, received: ${type}`);
       },
