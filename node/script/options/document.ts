@@ -1,6 +1,7 @@
 // Builds the plan document of a script from its options, and words the plan's diagnostics in terms of those options.
 
 import { createHash } from "node:crypto";
+import { BY_SCENARIO_ONLY, readSelector } from "../../plan/syntax/thresholds.ts";
 import type { BlobRef, CustomMetricType, Diagnostic } from "../../plan/types.ts";
 import type { Warn } from "./combine.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
@@ -51,7 +52,13 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   const { tlsAuth: _tlsAuth, ...visible } = options;
   const timeoutOf = (phase: string, isSkipped: unknown): unknown =>
     functions.includes(phase) && isSkipped !== true ? (options[`${phase}Timeout`] ?? PHASE_TIMEOUT) : undefined;
-  const levelTwo = [...(parts.levelTwo ?? []), ...(certificatesByHost ? ["several client certificates"] : [])];
+  const thresholds = options.noThresholds === true ? undefined : thresholdsOf(options, warn);
+  const selectsByNewTags = Object.keys(thresholds ?? {}).some((each) => needsLevelTwo(each, options, scenarios));
+  const levelTwo = [
+    ...(parts.levelTwo ?? []),
+    ...(certificatesByHost ? ["several client certificates"] : []),
+    ...(selectsByNewTags ? ["a threshold that selects by a tag of a VU or of a response"] : []),
+  ];
   const script = {
     bundle: addFile("(compiled script)", parts.bundle),
     env,
@@ -62,8 +69,21 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
     options: { ...visible, certificatesByHost, rampsAsK6: (parts.isK6Command && hasRamp(scenarios)) || undefined },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
-  const thresholds = options.noThresholds === true ? undefined : thresholdsOf(options, warn);
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
+}
+
+const RESPONSE_TAGS = "status expected_response error error_code proto tls_version ocsp_status ip".split(" ");
+
+/** Agents of release 0.2.0 would record nothing for such a selector, and it would be judged without their share. */
+function needsLevelTwo(selector: string, options: Readonly<Entries>, scenarios: Entries): boolean {
+  const read = readSelector(selector, { isKnown: () => true });
+  if (!read.ok) return false;
+  const { metric, tags } = read.value;
+  const names = Object.keys(tags).filter((name) => name !== "scenario" && name !== "group");
+  if (!BY_SCENARIO_ONLY.includes(metric)) return names.includes("ocsp_status");
+  if (metric.startsWith("http_req_")) return names.some((name) => RESPONSE_TAGS.includes(name));
+  const fixed = [options, ...(Object.values(scenarios) as Entries[])].flatMap((each) => Object.keys(each.tags ?? {}));
+  return metric.startsWith("iteration") && names.some((name) => !fixed.includes(name));
 }
 
 function hasRamp(scenarios: Entries): boolean {
