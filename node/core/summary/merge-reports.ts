@@ -5,7 +5,7 @@ import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals, Unready } fro
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import type { MemberId } from "../records.ts";
+import type { MemberId, StopReason } from "../records.ts";
 import { type Delivery, deliveryOf } from "./delivery.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { fromPositional, type Released } from "./released-format.ts";
@@ -54,7 +54,13 @@ export interface Merged {
 }
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
-export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP, isStopped = false): Merged {
+export function merge(
+  plan: Plan,
+  snapshots: readonly Snapshot[],
+  rest = NOTHING_ADDED_UP,
+  stopReason: StopReason | null = null,
+): Merged {
+  const isStopped = stopReason === "stopped" || stopReason === "aborted";
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals({ scenarios: 1, steps: 0, checks: 0 }).scenarios;
   const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));

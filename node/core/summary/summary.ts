@@ -97,8 +97,7 @@ export function summarise(
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
   const done = doneOf(record, snapshots, rest, reported);
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
-  const { stopReason } = record.control;
-  const merged = merge(plan, snapshots, rest, stopReason === "stopped" || stopReason === "aborted");
+  const merged = merge(plan, snapshots, rest, record.control.stopReason);
   const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
   const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
   // The members of a lineage that this agent has left have no records, so only their reports show that they still work.

@@ -117,6 +117,7 @@ describe("protocol level 2", () => {
     [`fill("");`, /new Function/],
     [`eval("1");`, /eval/],
     [`new TextEncoder();`, /TextEncoder/],
+    [`log(http.get(1).ocsp.status);`, /ocsp/],
     [`const response = http.get(1); log({ ...response });`, /response/],
     [`Date.prototype.toJSON = () => "";`, /built-in/],
     [`const F = Function; try { log(F.prototype, F.call.bind(log)); } catch { F("r", "x = r"); }`, /new Function/],

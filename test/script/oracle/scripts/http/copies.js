@@ -24,6 +24,6 @@ export default function () {
   const first = http.post(`${BASE}/echo`, '{"a":2}');
   show(first, helpers.spread(first));
   const second = http.post(`${BASE}/echo`, '{"a":3}');
-  show(second, Tools.assigned(second));
+  show(second, new Tools().assigned(second));
   report(entries(http.get(BASE)).length);
 }

@@ -21,7 +21,7 @@ export const { entries } = Object;
 export const helpers = { spread: (value) => ({ ...value }) };
 
 export class Tools {
-  static assigned(value) {
+  assigned(value) {
     return Object.assign({}, value);
   }
 }
