@@ -72,7 +72,7 @@ export function networkOf(
     const hash = process
       .getBuiltinModule("node:crypto")
       .hash("sha256", JSON.stringify([plain, ca, cert, key, httpProxy, options, certificates]));
-    const rules = options.length === 0 ? undefined : rulesOf(Object.fromEntries(options));
+    const rules = options.length === 0 ? undefined : rulesOf(Object.fromEntries(options), script);
     const pems =
       (ca ?? cert ?? key ?? rules?.tls ?? undefined) === undefined
         ? null
@@ -102,8 +102,14 @@ export function dialledHostsOf({ targets, proxy, hosts }: Settings & Pick<Plan, 
   return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
 }
 
-function rulesOf(options: ConnectionOptions): ConnectionRules {
-  return new (require("./connection-rules.ts") as typeof import("./connection-rules.ts")).ConnectionRules(options);
+/** The clients of a script each have a network, but must take the source addresses in one turn, as in k6. */
+const rulesOfScripts = new WeakMap<object, ConnectionRules>();
+
+function rulesOf(options: ConnectionOptions, script: Plan["script"]): ConnectionRules {
+  const { ConnectionRules: Rules } = require("./connection-rules.ts") as typeof import("./connection-rules.ts");
+  return script === undefined
+    ? new Rules(options)
+    : rulesOfScripts.getOrInsertComputed(script, () => new Rules(options));
 }
 
 export function pemOf(name: string, value: string | undefined, inputs: Inputs): string | undefined {

@@ -224,4 +224,6 @@ test("k6 run --local-ips applies to the setup, to HTTP, to WebSockets and to gRP
   const { stderr } = await loadswarm("k6", "run", "--local-ips", "127.0.1.1-127.0.1.200", write("script.js", script));
   assert.ok(seen.length >= 4, stderr);
   for (const address of seen) assert.match(address, /^127\.0\.1\./);
+  // The setup has a turn of its own.
+  assert.equal(new Set(seen.slice(1)).size, seen.length - 1, seen.join());
 });
