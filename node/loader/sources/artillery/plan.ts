@@ -73,7 +73,7 @@ export function convertScript({ file, values, environment }: Script, options: Co
     name: nameOf(file),
     target: targetsOf(settings, findings.origins, configAt.below("target")),
     ...tlsOf(config),
-    defaults: defaultsOf(config, settings, findings.origins),
+    defaults: defaultsOf(config, settings, findings.origins, options.isForReport),
     ...filled("data", payloads.tables),
     ...filled("setup", setup),
     scenarios: { [name]: configAt.below("phases").gives({ ...scenarioOf(load, waitMs), flow }) },
@@ -131,10 +131,13 @@ function defaultsOf(
   config: Values,
   { sharedHeaders, timeoutMs, target, env }: Settings,
   origins: ReadonlySet<string>,
+  isForReport: boolean,
 ): Values {
   const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
-  // Agents of release 0.2.0 lack the key, so it is written only where it can matter.
-  const mayBeLoopback = urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
+  // Agents of release 0.2.0 lack the key, and must still share the runs that `publish` could give them. So only
+  // `loadswarm artillery` writes it, and only where it can matter.
+  const mayBeLoopback =
+    isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";
   return {
     headers: sharedHeaders,
