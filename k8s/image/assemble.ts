@@ -1,5 +1,5 @@
-// Installs loadswarm's npm package into a folder, with the dependencies of the lock file, a bill of materials and the
-// compile cache.
+// Installs loadswarm's npm package into a folder, with the dependencies of the lock file, a bill of materials, the
+// bundles and their compile cache.
 // Run it as `node k8s/image/assemble.ts FOLDER`.
 
 import { execFileSync, spawn } from "node:child_process";
@@ -8,6 +8,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { bundle } from "../../node/package/bundle.mjs";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Node never reads these files of a package, and they make up half of its size. The last is esbuild's second copy. */
@@ -66,7 +67,7 @@ async function compile(to: string): Promise<void> {
   const places = ["listen", "api", "health"].flatMap((option) => [`--${option}`, "127.0.0.1:0"]);
   const child = spawn(
     process.execPath,
-    ["node/main.ts", "agent", ...places, "--workers", "1", "--log-level", "error", "--json"],
+    ["bundles/main.mjs", "agent", ...places, "--workers", "1", "--log-level", "error", "--json"],
     {
       cwd: to,
       // A portable cache names files relative to itself, so it stays valid at its path in the image.
@@ -98,6 +99,7 @@ export async function assemble(to: string): Promise<void> {
   rmSync(join(to, tarball));
   for (const path of packages()) copyPackage(path, to);
   writeFileSync(join(to, "sbom.cdx.json"), billOfMaterials());
+  await bundle(join(to, "bundles"), "../");
   await compile(to);
 }
 

@@ -28,8 +28,7 @@ export function assets(): Promise<Map<string, Asset>> {
 }
 
 async function bundle(): Promise<Map<string, Asset>> {
-  const { build, stop } = await import("esbuild");
-  // Without `stop`, the bundler's process would hold its memory for as long as the agent runs.
+  const { build } = await import("../../common/esbuild.ts");
   const { outputFiles } = await build({
     entryPoints: [fileURLToPath(ENTRY)],
     outdir: "console",
@@ -43,7 +42,7 @@ async function bundle(): Promise<Map<string, Asset>> {
     jsxImportSource: "preact",
     // An installed package has no tsconfig.json for the console's own to extend.
     tsconfigRaw: {},
-  }).finally(stop);
+  });
   const entries = outputFiles.map(async ({ path, contents }) => {
     const plain = Buffer.from(contents);
     const asset = {

@@ -2,9 +2,10 @@
 
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build, type BuildFailure, type BuildOptions } from "esbuild";
+import type { BuildFailure, BuildOptions } from "esbuild";
 import { PlacedError } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
+import { build } from "../../common/esbuild.ts";
 import { inOrderOfImports } from "./evaluation-order.ts";
 import { Imports, type Sources } from "./imports.ts";
 import { SHARED_GLOBALS } from "./jslib.ts";

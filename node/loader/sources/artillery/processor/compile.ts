@@ -4,9 +4,10 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build, type BuildFailure, type Loader, type Plugin, transform } from "esbuild";
+import { type BuildFailure, type Loader, type Plugin, transform } from "esbuild";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { build } from "../../../../common/esbuild.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
 import { COMPUTING_MODULES, HOST, refusedModuleText, SUBSTITUTED_MODULES } from "../../../../load/artillery/bundle.ts";
 
