@@ -8,7 +8,6 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { bundle } from "../../node/package/bundle.mjs";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Node never reads these files of a package, and they make up half of its size. The last is esbuild's second copy. */
@@ -99,7 +98,9 @@ export async function assemble(to: string): Promise<void> {
   rmSync(join(to, tarball));
   for (const path of packages()) copyPackage(path, to);
   writeFileSync(join(to, "sbom.cdx.json"), billOfMaterials());
-  await bundle(join(to, "bundles"), "../");
+  const bundler = ["node/package/bundle.mjs", "bundles", "../"];
+  const { message } = JSON.parse(execFileSync(process.execPath, bundler, { cwd: to, encoding: "utf8" }));
+  if (message !== undefined) throw new Error(`the program could not be bundled: ${message}`);
   await compile(to);
 }
 

@@ -3,7 +3,7 @@
 //
 // A bundle behaves as the sources do: a module is evaluated when it is first imported or required, and
 // `import.meta.url` names its source file, so that it finds the package's other files.
-// `node bundle.mjs FOLDER` prints the files that it read and wrote, or its error, as JSON.
+// `node bundle.mjs FOLDER [PACKAGE_URL]` prints the files that it read and wrote, or its error, as JSON.
 // @ts-check
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -85,7 +85,7 @@ const program = {
     );
     bundler.onResolve({ filter: /^[^./]/, namespace: "file" }, async ({ path, importer, kind, pluginData }) => {
       if (kind === "entry-point" || pluginData !== undefined) return null;
-      if (isBuiltin(path)) return { path, namespace: "required" };
+      if (isBuiltin(path)) return { path, namespace: kind === "import-statement" ? "builtin" : "required" };
       if (BUNDLED_PACKAGES.has(path) || !isOwn(importer)) return null;
       // `require` cannot find a package that names its files only for `import`, but it can load the file.
       const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
@@ -96,6 +96,15 @@ const program = {
     bundler.onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
       contents: `module.exports = bundledRequire(${JSON.stringify(path)});`,
     }));
+    // Each name becomes a variable, which is quicker to create and to read than the getter that esbuild would use.
+    bundler.onLoad({ filter: /^/, namespace: "builtin" }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter((name) => /^\w+$/.test(name));
+      const reads = names.map((name) => `const _${name} = /* @__PURE__ */ Reflect.get(all, "${name}");`);
+      const exports = ["all as default", ...names.map((name) => `_${name} as ${name}`)];
+      return {
+        contents: `const all = bundledRequire("${path}");\n${reads.join("\n")}\nexport { ${exports.join(", ")} };`,
+      };
+    });
   },
 };
 
@@ -148,7 +157,7 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
     writeFileSync(file, file === path ? inAscii(text) : lineTable(text, folder));
     return file;
   });
-  const read = Object.keys(metafile.inputs).filter((input) => !/^required:[^.]/.test(input));
+  const read = Object.keys(metafile.inputs).filter((input) => !/^(required|builtin):[^.]/.test(input));
   return [...written, ...["package.json", ...read].map((input) => resolve(PACKAGE, input.replace(/^required:/, "")))];
 }
 
@@ -161,7 +170,7 @@ function inAscii(code) {
 }
 
 if (import.meta.main) {
-  const outcome = await bundle(resolve(process.argv[2] ?? ".")).then(
+  const outcome = await bundle(resolve(process.argv[2] ?? "."), process.argv[3]).then(
     (files) => ({ files }),
     ({ message, errors, syscall }) => ({ message: errors?.[0]?.text ?? message, syscall }),
   );
