@@ -34,7 +34,7 @@ export function checkApiAccess(config: ApiAccessConfig, api: HostPort | null): A
   if (tokenFile === null) {
     throw invalid(
       `without tokens the API has no authentication, so it listens on loopback only, not on ${api.host}`,
-      "keep --api on 127.0.0.1 and reach it with `kubectl port-forward` or `ssh -L`, or add --api-token-file FILE",
+      "keep --api on 127.0.0.1 and reach it with `--to k8s://NAMESPACE`, `kubectl port-forward` or `ssh -L`, or add --api-token-file FILE",
     );
   }
   if (tls === null && hosts.length === 0) {

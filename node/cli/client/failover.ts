@@ -92,11 +92,6 @@ export class FailoverClient {
     }
   }
 
-  /** Sends a request to the current agent, without failing over. Throws the same errors as `call` in client.ts. */
-  async once(request: Call): Promise<Record<string, unknown>> {
-    return call(await this.#open(this.#known[0] ?? (await this.#list())[0]!), request);
-  }
-
   /**
    * Calls `send` with each known agent in turn until one responds at all. Unlike `call`, this makes one round, and takes
    * any response as final. @throws what `send` throws; LoadswarmError UNREACHABLE

@@ -53,8 +53,8 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
 /** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
-  // An agent's error about one member's samples is final, because every other agent would ask the same member.
-  const sampler = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
+  // Logs and samples are polled, so one round is enough. An agent's error about a member would be that of any other.
+  const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   let hasLogs = true;
   return {
     run,
@@ -62,7 +62,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       const none = { lines: [], next: after };
       if (!hasLogs) return none;
       try {
-        const page = await client.once({ method: "GET", path: `${runPath(run)}/logs?after=${after}` });
+        const page = await askAny({ method: "GET", path: `${runPath(run)}/logs?after=${after}` });
         return Array.isArray(page["lines"]) ? (page as unknown as LogPage) : none;
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
@@ -73,10 +73,10 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     },
     plan,
     samples: {
-      members: async () => (await fetchMembers(sampler)).members,
+      members: async () => (await fetchMembers(askAny)).members,
       async read(member, after, isOver) {
         const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
-        return (await sampler({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS })) as unknown as SamplePage;
+        return (await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS })) as unknown as SamplePage;
       },
     },
     async setupData() {

@@ -51,6 +51,6 @@ export function dashboardOf(
   const report = given.has("export") ? { html: given.get("export")!.value } : {};
   if (Number(port) < 0) return report;
   if (isLocal) return { ...report, ui: true, "ui-address": `127.0.0.1:${port}` };
-  warn("the web dashboard is not served here, because the agents serve the console at the address of --to", io);
+  warn("the web dashboard is not served here; `loadswarm console` with the same --to opens the swarm's console", io);
   return report;
 }

@@ -79,7 +79,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
     return serveConsole(started, settings, { ...destination.values, ...workers }, reporter, io);
   }
   if (!isHeadless(options) && !options["autostart"]) {
-    const hint = "Add --headless, or upload the file in the console that every agent of the swarm serves.";
+    const hint = "Add --headless, or upload the file in the swarm's console, which `loadswarm console --to …` opens.";
     throw new LoadswarmError("USAGE", "with --to, this command serves no console", hint);
   }
   let code: number = EXIT.internal;

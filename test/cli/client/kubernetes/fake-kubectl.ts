@@ -1,0 +1,74 @@
+// Stands in for kubectl. It reads its cluster from the folder in FAKE_CLUSTER, and forwards ports to agents on loopback.
+// Its messages are those of kubectl 1.34 with a real API server.
+
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+
+const folder = process.env.FAKE_CLUSTER;
+const cluster = JSON.parse(readFileSync(join(folder, "cluster.json"), "utf8"));
+const args = process.argv.slice(2);
+const [command, kind, name] = args.filter((each) => !each.startsWith("--"));
+const flag = (wanted) => args.find((each) => each.startsWith(`--${wanted}=`))?.slice(wanted.length + 3);
+const namespace = flag("namespace");
+appendFileSync(join(folder, "calls"), `${JSON.stringify({ pid: process.pid, args, env: process.env })}\n`);
+
+function fail(text) {
+  console.error(text);
+  process.exit(1);
+}
+
+function authorise(verb, resource, what, prefix = "Error from server (Forbidden):") {
+  if (!cluster.forbidden.includes(`${verb} ${resource}`)) return;
+  const where = `in API group "" in the namespace "${namespace}"`;
+  fail(`${prefix} ${what} is forbidden: User "bob" cannot ${verb} resource "${resource}" ${where}`);
+}
+
+const notFound = (resource, what) => fail(`Error from server (NotFound): ${resource} "${what}" not found`);
+const print = (object) => console.log(JSON.stringify(object));
+
+function get() {
+  if (kind === "pods") {
+    authorise("list", "pods", "pods");
+    const [label, value] = flag("selector").split("=");
+    const pods = cluster.pods.map(({ object }) => object).filter(({ metadata }) => metadata.labels[label] === value);
+    return print({ items: namespace === "load" ? pods : [] });
+  }
+  authorise("get", `${kind}s`, `${kind}s "${name}"`);
+  if (kind === "namespace") return ["load", "default"].includes(name) ? print({}) : notFound("namespaces", name);
+  if (!(name in cluster.secrets)) return notFound("secrets", name);
+  return print({ data: { tokens: Buffer.from(cluster.secrets[name]).toString("base64") } });
+}
+
+/** A silent node keeps its connections open and passes nothing on, and a new forward to it never opens. */
+function forward(pod) {
+  authorise("get", "pods", `pods "${pod}"`);
+  authorise("create", "pods/portforward", `pods "${pod}"`, "error: error upgrading connection:");
+  const { port, silentAt } = cluster.pods.find(({ object }) => object.metadata.name === pod) ?? notFound("pods", pod);
+  const mark = join(folder, `silent-${pod}`);
+  if (existsSync(mark)) return setInterval(() => {}, 1000);
+  const server = createServer((near) => {
+    if (port === null) fail("error: lost connection to pod");
+    const far = connect(port, "127.0.0.1");
+    far.on("error", () => near.destroy());
+    far.on("data", (chunk) => existsSync(mark) || near.write(chunk)).on("end", () => existsSync(mark) || near.end());
+    near.on("error", () => {}).on("close", () => far.destroy());
+    near.on("data", (chunk) => {
+      if (existsSync(mark)) return;
+      far.write(chunk);
+      if (silentAt !== undefined && chunk.includes(silentAt)) writeFileSync(mark, "");
+    });
+  });
+  return server.listen(0, flag("address"), () =>
+    console.log(`Forwarding from 127.0.0.1:${server.address().port} -> ${name.slice(1)}`),
+  );
+}
+
+if (cluster.configError) fail(cluster.configError);
+else if (command === "config") print(cluster.config);
+else if (cluster.error) fail(cluster.error);
+else if (cluster.hangs) {
+  console.error(cluster.hangs);
+  setInterval(() => {}, 1000);
+} else if (command === "get") get();
+else forward(kind.slice("pod/".length));
