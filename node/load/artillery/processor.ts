@@ -1,7 +1,7 @@
 // Evaluates a compiled processor, once for all users of a thread, and finds the places of its errors in the user's files.
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { webcrypto } from "node:crypto";
+import crypto from "node:crypto";
 import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
@@ -149,7 +149,7 @@ export class Processor {
       __proto__: null,
       ...Object.fromEntries(STANDARD_NAMES.map((name) => [name, Reflect.get(globalThis, name)])),
       ...this.#timers(),
-      crypto: webcrypto,
+      crypto: crypto.webcrypto,
       console: {
         ...Object.fromEntries([...silent, ...["log", "info", "dir", "table", "trace"].map((name) => [name, info])]),
         debug: printer("debug"),

@@ -1,6 +1,6 @@
 // Gives scripts the global `crypto`. It is Node's WebCrypto, and also accepts what k6 accepts beyond the standard.
 
-import { webcrypto } from "node:crypto";
+import crypto from "node:crypto";
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 type Track = <T>(promise: Promise<T>) => Promise<T>;
@@ -36,6 +36,7 @@ function withOwnProperties(result: unknown): unknown {
 
 /** Every promise of `subtle` passes through `track`, so that the caller can keep the iteration open until it settles. */
 export function createWebCrypto(track: Track = (promise) => promise) {
+  const { webcrypto } = crypto;
   const native = webcrypto.subtle as unknown as Record<string, Method>;
   const call = (name: string, args: unknown[]) =>
     track(native[name]!(...(name === "importKey" ? lenientImport(args) : args)).then(withOwnProperties));
