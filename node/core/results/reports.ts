@@ -1,5 +1,6 @@
 // Stores the newest report of each agent on each run: this agent's own, replicas for neighbours, and gathered reports.
 
+import { packedPoint } from "../../metrics/packed-sketch.ts";
 import {
   type Interval,
   nonEmpty,
@@ -15,6 +16,7 @@ import { SeriesChanges } from "./series-changes.ts";
 import { NO_SERIES } from "./series.ts";
 
 interface Held {
+  /** The points of this snapshot are in `points` instead. */
   latest: Snapshot;
   readonly series: SeriesChanges;
   /** Maps each series interval to its newest value and to the sequence and swarm time of the report that carried it. */
@@ -61,11 +63,12 @@ export class Reports {
     const recent = joined(held?.latest.totals.recent ?? [], snapshot.totals.recent ?? []);
     const latest = {
       ...snapshot,
+      points: [],
       totals: { ...snapshot.totals, ...nonEmpty({ series: series.all }), ...nonEmpty({ recent }) },
     };
     const points = held?.points ?? new Map();
     for (const point of snapshot.points)
-      points.set(point.index, { point, sequence: snapshot.sequence, atMs: snapshot.atMs });
+      points.set(point.index, { point: packedPoint(point), sequence: snapshot.sequence, atMs: snapshot.atMs });
     if (held === undefined) members.set(snapshot.member, { latest, series, points });
     else held.latest = latest;
     this.#runs.set(snapshot.run, members);
@@ -156,7 +159,8 @@ export class Reports {
 
 /** Continues the recent seconds that are held with those of a later report. */
 function joined(held: readonly Interval[], later: readonly Interval[]): readonly Interval[] {
-  return [...held.filter(({ index }) => index < (later[0]?.index ?? Infinity)), ...later].slice(-RECENT_SECONDS);
+  const earlier = held.filter(({ index }) => index < (later[0]?.index ?? Infinity));
+  return [...earlier, ...later.map(packedPoint)].slice(-RECENT_SECONDS);
 }
 
 /** There is a report every second, and a stall may add a few seconds at once. The receiver has the earlier ones. */

@@ -1,5 +1,6 @@
 // Caches the settled part of a run's time series on the querying agent, so that later gathers fetch only new intervals.
 
+import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { type Interval, intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { SETTLED_MS } from "../limits.ts";
@@ -59,7 +60,7 @@ export class Series {
     );
     if (settled <= 0) return intervals;
     const sinceMs = askedAtMs - REPORTED_WITHIN_MS;
-    const before = intervals.filter(({ index }) => index < settled);
+    const before = intervals.filter(({ index }) => index < settled).map(packedPoint);
     this.#kept.set(id, { fromPoint: settled, sinceMs, members, intervals: before });
     return intervals;
   }

@@ -1,5 +1,6 @@
 // Counts the last seconds of a long run one by one. The intervals of its time series are too wide for live figures.
 
+import { packed } from "../../metrics/packed-sketch.ts";
 import { type Interval, nonZero, RECENT_SECONDS } from "../../metrics/results.ts";
 import type { GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, type SketchData } from "../../metrics/sketch.ts";
@@ -53,7 +54,7 @@ export class RecentSeconds {
       dropped: share("dropped"),
       requests: share("requests"),
       failed: share("failed"),
-      duration: differenceOf(durations, this.#durations),
+      duration: packed(differenceOf(durations, this.#durations)),
       judged: 1,
       strained: Number(verdict === "strained"),
       bottleneck: Number(verdict === "bottleneck"),

@@ -1,6 +1,7 @@
 // Merges the arenas of an agent's workers into that agent's report on one run.
 
 import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { packed } from "../../metrics/packed-sketch.ts";
 import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
 import { CHECKS, REQUESTS, type Series } from "../../metrics/series/series.ts";
@@ -93,7 +94,7 @@ export class RunReport {
     const since = differenceOf(overall, this.#overall);
     let busy = last;
     while (busy > this.#reported && this.#point(busy).requests === 0) busy--;
-    this.#durations[busy] = mergeSketch(this.#durations[busy] ?? EMPTY_SKETCH, since);
+    this.#durations[busy] = packed(mergeSketch(this.#durations[busy] ?? EMPTY_SKETCH, since));
     this.#overall = overall;
     return { busy, last };
   }
@@ -118,7 +119,8 @@ export class RunReport {
       // Every interval is checked for changes, because after a stall the worker drops arrivals of much earlier
       // intervals.
       const events = [point.started, point.dropped, point.requests, point.failed, point.vuMs, point.missedVuMs].join();
-      if (done || index >= last - 1 || index === busy || events !== this.#sent[index]) points.push(point);
+      if (!done && index < last - 1 && index !== busy && events === this.#sent[index]) continue;
+      points.push(point);
       this.#sent[index] = events;
     }
     this.#reported = last;

@@ -1,14 +1,15 @@
 // The messages between a sandbox process and the process that started it.
 
-import type { Snapshot } from "../../metrics/results.ts";
+import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import type { Series } from "../../metrics/series/series.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
-import type { SeriesChanges } from "./series-changes.ts";
+import type { ListChanges } from "./list-changes.ts";
 
 /** The files are sent once, in chunks, before the first message that needs them. */
 export type InputsWithoutFiles = Omit<RunInputs, "files">;
@@ -74,13 +75,14 @@ export interface Usage extends OpenCounts {
   readonly residentBytes: number;
 }
 
-/** The series are left out of the snapshot and the measurements, and are sent as changes. */
+/** The series and the recent seconds are left out of the snapshot and the measurements, and are sent as changes. */
 export interface ReportMessage {
   readonly kind: "report";
   readonly snapshot: Snapshot;
-  readonly reported: SeriesChanges;
+  readonly reported: ListChanges<Series>;
+  readonly recent: ListChanges<Interval>;
   readonly measured: Pick<Measured, "totals" | "threads">;
-  readonly all: SeriesChanges;
+  readonly all: ListChanges<Series>;
 }
 
 export type FromEngine =

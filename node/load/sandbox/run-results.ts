@@ -1,14 +1,15 @@
 // Keeps the results of one script run on this agent across the deaths of its sandboxes.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { mergeSeries, sortSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Measured } from "../recording/report.ts";
+import { applyChanges } from "./list-changes.ts";
 import type { ReportMessage } from "./messages.ts";
-import { applyChanges } from "./series-changes.ts";
 
 /** What one or several sandboxes have reported. The series are kept apart from the totals. */
 interface Results {
@@ -38,12 +39,13 @@ export class RunResults {
   }
 
   /** Takes a report of the current sandbox, and returns the agent's snapshot. */
-  take({ snapshot, reported, measured, all }: ReportMessage): Snapshot & WithRanges {
+  take({ snapshot, reported, recent, measured, all }: ReportMessage): Snapshot & WithRanges {
     const before = this.#current;
-    for (const point of snapshot.points) before.points.set(point.index, point);
+    for (const point of snapshot.points) before.points.set(point.index, packedPoint(point));
+    const seconds = applyChanges(before.totals.recent ?? [], recent).map(packedPoint);
     this.#threads = measured.threads;
     this.#current = {
-      totals: snapshot.totals,
+      totals: { ...snapshot.totals, ...nonEmpty({ recent: seconds }) },
       reported: applyChanges(before.reported, reported),
       measured: measured.totals,
       all: applyChanges(before.all, all),
@@ -94,7 +96,7 @@ export class RunResults {
       reported: mergeSeries(past.reported, current.reported),
       measured: mergeTotals(past.measured, current.measured),
       all: sortSeries([...past.all, ...current.all]),
-      points: new Map(intervals.map(({ agents: _agents, ...point }) => [point.index, point])),
+      points: new Map(intervals.map(({ agents: _agents, ...point }) => [point.index, packedPoint(point)])),
     };
   }
 }

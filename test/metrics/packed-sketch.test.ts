@@ -1,0 +1,36 @@
+// Tests that a packed sketch cannot be told from the plain one.
+// Schedule: background, because it uses no clock.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { packed } from "../../node/metrics/packed-sketch.ts";
+import { BUCKETS, differenceOf, EMPTY_SKETCH, mergeSketch, quantile } from "../../node/metrics/sketch.ts";
+import { forSeeds } from "../support/random.ts";
+
+const COUNTS = [0, 1, 126, 127, 128, 16_383, 2 ** 32, Number.MAX_SAFE_INTEGER];
+
+function sketchOf(random) {
+  const density = random.next() ** 4;
+  const index = Array.from({ length: BUCKETS }, (_, i) => i).filter(() => random.next() < density);
+  const count = index.map(() => (random.next() < 0.1 ? COUNTS[random.integer(0, 7)] : random.integer(1, 300)));
+  return index.length === 0 ? EMPTY_SKETCH : { index, count, sum: 12.5, min: 0.001, max: 1e7 };
+}
+
+it("a packed sketch equals the plain one, also when it is copied, posted or written", () => {
+  forSeeds(100, (random) => {
+    const plain = sketchOf(random);
+    const small = packed(plain);
+    for (const copy of [small, { ...small }, structuredClone(small)]) assert.deepEqual(copy, plain);
+    assert.equal(JSON.stringify(small), JSON.stringify(plain));
+    assert.equal(packed(small), small);
+  });
+});
+
+it("packed sketches give the same sums, differences and quantiles", () => {
+  forSeeds(100, (random) => {
+    const [a, b] = [sketchOf(random), sketchOf(random)];
+    assert.deepEqual(mergeSketch(packed(a), packed(b)), mergeSketch(a, b));
+    assert.deepEqual(differenceOf(packed(a), packed(b)), differenceOf(a, b));
+    assert.equal(quantile(packed(a), 0.95), quantile(a, 0.95));
+  });
+});
