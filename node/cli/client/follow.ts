@@ -3,6 +3,7 @@
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { shrinkHeapRegularly } from "../../load/threads/garbage.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
 import { asPartial, exitCode, hasEnded } from "../../summary/exit-code.ts";
 import { withOutcome } from "../../summary/verdict.ts";
@@ -178,6 +179,7 @@ async function untilEnded(
   progress: Progress,
   onSummary: (summary: Summary) => void,
 ): Promise<Summary | null> {
+  using _heap = shrinkHeapRegularly();
   let isEnding = false;
   void source.ending?.then(() => {
     isEnding = true;

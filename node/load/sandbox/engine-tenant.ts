@@ -5,6 +5,7 @@ import type { Series } from "../../metrics/series/series.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { Measured } from "../recording/report.ts";
+import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
 import { ListSender } from "./list-changes.ts";
@@ -25,6 +26,7 @@ export class EngineTenant implements Tenant {
   constructor(settings: EngineSettings, host: TenantHost) {
     this.#settings = settings;
     this.#host = host;
+    shrinkHeapRegularly();
     this.#clock = new SharedClock(settings.clockBaseMs);
     this.#engine = new ThreadEngine({
       ...settings,

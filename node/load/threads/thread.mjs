@@ -9,6 +9,9 @@ enableCompileCache();
 if (process.permission !== undefined) (await import("./rights.ts")).dropRights();
 if (workerData.isPacer) await import("./pacer-thread.ts");
 else if (workerData.isPhase) await import("./phase-thread.ts");
-else await import("./worker.ts");
+else {
+  await import("./worker.ts");
+  (await import("./garbage.ts")).collectRegularly();
+}
 // Threads are terminated rather than exiting normally, so the compile cache would otherwise never be written.
 flushCompileCache();
