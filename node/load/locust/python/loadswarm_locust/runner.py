@@ -17,6 +17,7 @@ from gevent.event import Event
 from locust import runners
 
 from . import pipe
+from .bounded_stats import bound_keys, forget_old_seconds
 from .loading import Loaded, LoadError
 from .mix import Mix
 from .results import Results
@@ -83,6 +84,7 @@ class AgentRunner:
         self._view = ShapeView(
             environment, lambda: self._wanted["total"], lambda: self._wanted["stripe"]["width"] == 2**32
         )
+        bound_keys(environment.stats)
         runner.worker_index = setup["index"]
         runner.start = self._on_start
         runner.stop = runner.quit = self._on_quit
@@ -280,6 +282,7 @@ class AgentRunner:
     def _report(self) -> None:
         while not self._ended.wait(BATCH_SECONDS - (time.monotonic() - self._start) % BATCH_SECONDS + 0.001):
             self._send_batch()
+            forget_old_seconds(self._environment.stats)
 
     def _send_batch(self, spawned: int | None = None, is_last: bool = False) -> None:
         now, busy = time.monotonic(), _busy_seconds()

@@ -9,6 +9,7 @@ from gevent.event import Event
 from locust.stats import RequestStats, StatsEntry
 
 from . import pipe
+from .bounded_stats import forget_old_seconds
 
 #: The first look at the statistics waits this long for them, so that an agent that joins does not decide on none.
 FIRST_WAIT_SECONDS = 3
@@ -70,4 +71,5 @@ class ShapeView:
             known.extend(new)
             added.extend(new)
         self._swarm.total.extend(added)
+        forget_old_seconds(self._swarm)
         self._arrived.set()

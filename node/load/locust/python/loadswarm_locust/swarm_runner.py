@@ -12,6 +12,7 @@ from locust import log, runners, stats
 from locust.exception import CatchResponseError
 
 from . import pipe
+from .bounded_stats import forget_old_seconds
 
 
 class Failure(Exception):
@@ -83,6 +84,7 @@ class SwarmRunner(runners.LocalRunner):  # type: ignore[misc]
         for entry in report["entries"]:
             self._fill(self.stats.get(entry["name"], entry["method"]), [entry], now)
         self._fill(self.stats.total, report["entries"], now)
+        forget_old_seconds(self.stats)
         self._updated_at = now
         if "exitCode" in report:
             self.environment.process_exit_code = report["exitCode"]

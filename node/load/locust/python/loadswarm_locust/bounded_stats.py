@@ -1,0 +1,46 @@
+"""Bounds Locust's own statistics, which otherwise grow with every second, every name and every text of an error."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from locust.stats import StatsError
+
+#: These copy MAX_SERIES, MAX_REASONS and OTHER of node/metrics/series/series.ts.
+MAX_NAMES = 5000
+MAX_ERRORS = 500
+OTHER = "__other__"
+#: All names together keep the counts of this many seconds, so a file with five names sees an hour of each.
+MAX_SECONDS = 18_000
+#: Locust computes the current rates from the last 12 seconds.
+MIN_SECONDS = 20
+
+
+def bound_keys(stats: Any) -> None:
+    """Counts further names and errors together. The results of the run come from the events, and not from here."""
+    log_request, log_error = stats.log_request, stats.log_error
+
+    def kept(method: Any, name: Any) -> tuple[Any, Any]:
+        has_room = len(stats.entries) < MAX_NAMES or (name, method) in stats.entries
+        return (method, name) if has_room else (OTHER, OTHER)
+
+    def request(method: Any, name: Any, *rest: Any, **options: Any) -> None:
+        log_request(*kept(method, name), *rest, **options)
+
+    def failure(method: Any, name: Any, error: Any) -> None:
+        method, name = kept(method, name)
+        has_room = len(stats.errors) < MAX_ERRORS or StatsError.create_key(method, name, error) in stats.errors
+        log_error(method, name, error if has_room else OTHER)
+
+    stats.log_request, stats.log_error = request, failure
+
+
+def forget_old_seconds(stats: Any) -> None:
+    """Drops the oldest counts per second of each name. Those of the total stay, since they cost only 0.4 MB an hour."""
+    kept = max(MIN_SECONDS, MAX_SECONDS // max(1, len(stats.entries)))
+    for entry in stats.entries.values():
+        for counts in (entry.num_reqs_per_sec, entry.num_fail_per_sec):
+            # Waiting for a surplus spares sorting every time.
+            if len(counts) > kept + MIN_SECONDS:
+                for second in sorted(counts)[:-kept]:
+                    del counts[second]
