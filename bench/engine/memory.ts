@@ -1,62 +1,117 @@
-// Checks that memory stays flat at a constant rate, by the slope of resident memory after start-up.
+// Checks that memory stays level at a constant rate, by the slope of resident memory in the later part of a long run.
+// The loads run side by side and unpinned, because it is their memory that is measured and not their speed.
 
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { installedCommand } from "../installed.ts";
 import { GET_AND_CHECK } from "../peers/k6-sources.ts";
+import { measure } from "../peers/measure.ts";
 import { write } from "../peers/scripts.ts";
-import {
-  type OursOptions,
-  type Result,
-  runFile,
-  runOurs,
-  type Steady,
-  type SteadyFlags,
-  steadyOf,
-  withTarget,
-} from "./ours.ts";
+import { Target } from "../peers/target.ts";
+import { type OursOptions, runFile, runOurs, type Steady, type SteadyFlags, steadyOf } from "./ours.ts";
 
-const SECONDS = 600;
-/**
- * Buffers and compiled code settle in the first minute, or in the first quarter of a shorter run, so that part is left
- * out.
- */
-const SETTLING_SECONDS = 60;
-const MAX_MB_PER_MINUTE = 1;
+const SECONDS = 25 * 60;
+/** The slope is that of the last 15 of 25 minutes, because buffers, connections and compiled code settle before. */
+const MEASURED_SHARE = 15 / 25;
+const MAX_MB_PER_MINUTE = 0.2;
 
-type Load = (steady: Omit<Steady, "url">, options: OursOptions) => Promise<Result>;
+const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
+/** One Python process holds this rate on a part of a core. */
+const MAX_LOCUST_RATE = 1000;
+const LOCUST_USERS = 100;
+const LOCUST_GRACE_SECONDS = 60;
 
-const LOADS: Readonly<Record<string, Load>> = {
-  h1: (steady, options) => runOurs({ ...steady, url: options.target.urls.plain }, options),
-  h2: (steady, options) => runOurs({ ...steady, url: options.target.urls.h2 }, options, { http: { version: 2 } }),
+type Asked = Omit<Steady, "url">;
+
+const LOADS: Readonly<Record<string, (asked: Asked, options: OursOptions) => Promise<unknown>>> = {
+  h1: (asked, options) => runOurs({ ...asked, url: options.target.urls.plain }, options),
+  h2: (asked, options) => runOurs({ ...asked, url: options.target.urls.h2 }, options, { http: { version: 2 } }),
   script({ rate, seconds }, options) {
     const { folder, urls } = options.target;
     const one = { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, preAllocatedVUs: 1000 };
     const source = `${GET_AND_CHECK}export const options = ${JSON.stringify({ scenarios: { one } })};\n`;
     return runFile([write(folder, "script.js", source), "-e", `BASE=${urls.plain}`], seconds, options);
   },
+  async locust({ rate, seconds }, options) {
+    if (!existsSync(PYTHON)) throw new Error(`${PYTHON} is missing; set LOADSWARM_PYTHON to a Python with Locust`);
+    const { folder, urls } = options.target;
+    write(folder, "locustfile.py", locustfile(rate / LOCUST_USERS));
+    const args = `--headless --only-summary -u ${LOCUST_USERS} -r ${LOCUST_USERS} -t ${seconds}s -H ${urls.plain}`;
+    const argv = [...installedCommand(), "locust", ...args.split(" ")];
+    const command = { argv, cwd: folder, env: { LOADSWARM_PYTHON: PYTHON } };
+    const { exitCode, output } = await measure(command, 1000 * (seconds + LOCUST_GRACE_SECONDS), options);
+    if (exitCode !== 0) throw new Error(`loadswarm locust ended with exit code ${exitCode}: ${output}`);
+  },
 };
 
+const locustfile = (ratePerUser: number): string => `from locust import FastHttpUser, constant_throughput, task
+
+class Steady(FastHttpUser):
+    wait_time = constant_throughput(${ratePerUser})
+
+    @task
+    def get(self):
+        self.client.get("/")
+`;
+
+interface Sample {
+  readonly minute: number;
+  readonly residentMB: number;
+}
+
+/** Runs the named load, or all of them. Returns true if each stayed level. */
 export async function runMemory(name: string, flags: SteadyFlags): Promise<boolean> {
-  if (!Object.hasOwn(LOADS, name)) throw new Error(`memory: ${name} is not one of ${Object.keys(LOADS).join(", ")}`);
-  const steady = steadyOf(flags, SECONDS);
-  const { rate, seconds } = steady;
-  const resident: number[] = [];
-  const onMemory = (residentMB: number): void => void resident.push(residentMB);
-  const { summary } = await withTarget((options) => LOADS[name]!(steady, { ...options, onMemory }));
-  const settled = resident.slice(Math.min(SETTLING_SECONDS, Math.floor(seconds / 4)), seconds);
-  const slope = slopeOf(settled) * 60;
-  console.log(`${name} at ${rate}/s for ${seconds} s: ${summary.requests.total} requests, verdict ${summary.generator.verdict}
-resident, MB, in tenths of the time: ${tenths(resident.slice(0, seconds)).join(" ")}
-slope after the settling: ${slope.toFixed(3)} MB/min (limit ${MAX_MB_PER_MINUTE})`);
-  return slope < MAX_MB_PER_MINUTE;
+  const all = Object.keys(LOADS);
+  if (name !== "all" && !all.includes(name)) throw new Error(`memory: ${name} is not one of ${all.join(", ")}`);
+  const asked = steadyOf(flags, SECONDS);
+  const [minutes, measured] = [1, MEASURED_SHARE].map((share) => Number(((share * asked.seconds) / 60).toFixed(1)));
+  console.log(`The limit is ${MAX_MB_PER_MINUTE} MB/min in the last ${measured} of ${minutes} minutes.`);
+  const results = (name === "all" ? all : [name]).map((one) =>
+    isLevel(one, one === "locust" ? { ...asked, rate: Math.min(asked.rate, MAX_LOCUST_RATE) } : asked).catch(
+      (error: Error) => (console.log(`${one} failed: ${error.message}`), false),
+    ),
+  );
+  return (await Promise.all(results)).every(Boolean);
 }
 
-/** Returns the slope of the least-squares line through the values, per sample. */
-function slopeOf(values: readonly number[]): number {
-  const middle = (values.length - 1) / 2;
-  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
-  const covariance = values.reduce((sum, value, i) => sum + (i - middle) * (value - mean), 0);
-  return covariance / values.reduce((sum, _, i) => sum + (i - middle) ** 2, 0);
+/** Each load has its own nginx, whose count gives the rate that was reached. */
+async function isLevel(name: string, asked: Asked): Promise<boolean> {
+  const { rate, seconds } = asked;
+  const target = await Target.start(null);
+  const samples: Sample[] = [];
+  let startMs: number | undefined;
+  const onMemory = (residentMB: number): void => {
+    const second = (performance.now() - (startMs ??= performance.now())) / 1000;
+    // The first sample comes a second after the start. The last seconds are left out, since the run may be ending.
+    if (second < seconds - 2) samples.push({ minute: second / 60, residentMB });
+  };
+  try {
+    await LOADS[name]!(asked, { target, pin: null, onMemory });
+    const reached = (await target.counted()) / seconds;
+    const slope = slopeOf(samples.filter(({ minute }) => minute * 60 >= (1 - MEASURED_SHARE) * seconds));
+    const endMB = samples.at(-1)!.residentMB;
+    console.log(`${name}: ${reached.toFixed(0)}/s of ${rate}/s, ${endMB.toFixed(0)} MB at the end, ${slope.toFixed(2)} MB/min
+  mean MB in each tenth of the run: ${tenths(samples).join(" ")}`);
+    return slope < MAX_MB_PER_MINUTE;
+  } finally {
+    await target.stop();
+  }
 }
 
-function tenths(values: readonly number[]): string[] {
-  return Array.from({ length: 10 }, (_, i) => (values[Math.floor(((i + 1) * values.length) / 10) - 1] ?? 0).toFixed(1));
+const meanOf = (samples: readonly Sample[], valueOf: (sample: Sample) => number): number =>
+  samples.reduce((sum, sample) => sum + valueOf(sample), 0) / samples.length;
+
+/** Returns the slope of the least-squares line through the samples, in MB per minute. */
+function slopeOf(samples: readonly Sample[]): number {
+  const middle = meanOf(samples, ({ minute }) => minute);
+  const covariance = meanOf(samples, ({ minute, residentMB }) => (minute - middle) * residentMB);
+  return covariance / meanOf(samples, ({ minute }) => (minute - middle) ** 2);
+}
+
+function tenths(samples: readonly Sample[]): string[] {
+  return Array.from({ length: 10 }, (_, i) => {
+    const part = samples.slice((i * samples.length) / 10, ((i + 1) * samples.length) / 10);
+    return meanOf(part, ({ residentMB }) => residentMB).toFixed(1);
+  });
 }
