@@ -1,6 +1,6 @@
 // Turns the body of `POST /tests`, `{hits_per_sec, duration_sec, workers}`, into a constant-rate plan.
 
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { LoadswarmError } from "../common/errors.ts";
 
 export interface HitsParameters {
@@ -26,11 +26,18 @@ export function requireTargetUrl(targetUrl: string | null, route: string): URL {
 }
 
 /** Builds the plan text for a request body. Throws USAGE if the body is invalid or no target is configured. */
-export function hitsPlan(body: string, targetUrl: string | null): { plan: string; parameters: HitsParameters } {
+export function hitsPlan(
+  body: string,
+  targetUrl: string | null,
+  key: string | null = null,
+): { plan: string; parameters: HitsParameters } {
   const url = requireTargetUrl(targetUrl, "/tests");
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
   // This makes every plan unique, so that identical requests start separate runs even in the same millisecond.
-  const headers = { "x-test": `${new Date().toISOString()} ${randomUUID()}` };
+  // Requests with one idempotency key must have one plan, though, or the second would be refused.
+  const test =
+    key === null ? `${new Date().toISOString()} ${randomUUID()}` : createHash("sha256").update(key).digest("hex");
+  const headers = { "x-test": test };
   const plan = {
     name: "hits",
     // `url.origin` would silently drop credentials. Keeping them lets plan validation reject the URL.

@@ -108,8 +108,9 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
     "/tests",
     { schema: { summary: "Start a constant-rate test against the agent's --target-url", headers: KEY_HEADERS } },
     async (request, reply) => {
-      const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl);
-      const published = await agent().publish(plan, idempotencyKeyOf(request));
+      const key = idempotencyKeyOf(request);
+      const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl, key);
+      const published = await agent().publish(plan, key);
       if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });

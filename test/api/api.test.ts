@@ -357,6 +357,17 @@ describe("POST /tests", () => {
     await send("POST", "/api/v1/stop");
   });
 
+  it("starts one run for an idempotency key, and refuses the key with other parameters", async () => {
+    const keyed = (body: string, key: string) => send("POST", "/tests", body, { "idempotency-key": key });
+    const first = await keyed('{"hits_per_sec": 1}', "hits-1");
+    await send("POST", "/api/v1/stop");
+    const again = await keyed('{"hits_per_sec": 1}', "hits-1");
+    assert.deepEqual([again.status, again.json.test_id], [202, first.json.test_id]);
+    assert.equal((await keyed('{"hits_per_sec": 2}', "hits-1")).status, 422);
+    assert.notEqual((await keyed('{"hits_per_sec": 1}', "hits-2")).json.test_id, first.json.test_id);
+    await send("POST", "/api/v1/stop");
+  });
+
   const bad: readonly [string, string, number, RegExp][] = [
     ["an empty body", "", 400, /not JSON/],
     ["a body that is not JSON", "hits=5", 400, /not JSON/],

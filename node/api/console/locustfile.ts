@@ -18,13 +18,17 @@ const FILLED = v.pipe(
 
 export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHandler): void {
   server.get("/api/v1/locustfile", { schema: { hide: true } }, async () => handler.form);
-  const runsByKey = new Map<string, string>();
+  const runsByKey = new Map<string, Promise<string>>();
   server.post("/api/v1/locustfile", { schema: { hide: true, headers: KEY_HEADERS } }, async (request, reply) => {
     const filled = v.safeParse(FILLED, request.body);
     if (!filled.success) throw new LoadswarmError("USAGE", "the body is not the console's form", "reload the page");
     const key = idempotencyKeyOf(request);
-    const run = (key === null ? undefined : runsByKey.get(key)) ?? (await handler.start(filled.output));
-    if (key !== null) runsByKey.set(key, run);
-    return reply.code(201).send({ run });
+    if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
+    // The console keeps its key until a start has succeeded, and the user may change the form meanwhile.
+    const attempt = JSON.stringify([key, filled.output]);
+    const starting = runsByKey.get(attempt) ?? handler.start(filled.output);
+    runsByKey.set(attempt, starting);
+    starting.catch(() => runsByKey.delete(attempt));
+    return reply.code(201).send({ run: await starting });
   });
 }

@@ -254,6 +254,24 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     assert.equal(received.filter(({ url }) => url === "/broken/7").length, 8);
   });
 
+  it("starts nothing twice if the response to a start is lost and the user tries again after the run", async () => {
+    await page.goto(`${serviceUrl}/#/runs/${second}`);
+    let unanswered = "";
+    const loseResponse = async (route) => {
+      const headers = { ...route.request().headers(), authorization: `Bearer ${FULL}` };
+      unanswered = (await (await route.fetch({ headers })).json()).run;
+      await route.abort();
+    };
+    await page.route("**/again", loseResponse, { times: 1 });
+    await press(page, "Run again");
+    await page.getByText("the agent does not respond").waitFor();
+    await until("the end of the run", async () => (await summaryOf(unanswered)).state === "finished");
+    await press(page, "Run again");
+    await until("another run", async () => (await runOn(page)) !== second);
+    assert.equal(await runOn(page), unanswered);
+    assert.equal(received.filter(({ url }) => url === "/broken/7").length, 12);
+  });
+
   it("ramps a long run to the users that are typed, whatever its stages, and shows them within seconds", async () => {
     const stages = [{ duration: "4h", target: 1000 }];
     const flow = [{ get: "/users/{{ vu }}" }, { think: "200ms" }];
