@@ -140,8 +140,8 @@ export class World {
   }
 
   /** Starts an agent that dials randomly chosen running agents to join them. Returns the new agent's id. */
-  join(): string {
-    return this.#start(0).id;
+  join(weight = 1): string {
+    return this.#start(0, weight).id;
   }
 
   /**
@@ -293,7 +293,7 @@ export class World {
     return agent;
   }
 
-  #start(realm: number): Agent {
+  #start(realm: number, weight = 1): Agent {
     const { make, fidelity, skewMs, driftPpm, users } = this.#options;
     const index = this.agents.length;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
@@ -304,7 +304,7 @@ export class World {
       zone: "",
       addresses: [id],
       api: "",
-      weight: 1,
+      weight,
       startLeadMs: START_LEAD_MS,
       level: PROTOCOL_LEVEL,
     };

@@ -83,7 +83,7 @@ export class Capacity {
     this.#ceiling = this.#weight;
     this.#ceilingUntilMs = nowMs + CAPACITY.retryMs;
     const kept = Math.min(1 - CAPACITY.step, (1 - lateRate) * CAPACITY.margin);
-    return this.#setWeight(Math.max(this.#fullWeight * CAPACITY.minFraction, this.#weight * kept));
+    return this.#setWeight(Math.max(this.#fullWeight * CAPACITY.minFraction, this.#weight * weightFactor(kept, share)));
   }
 
   /**
@@ -119,6 +119,14 @@ export class Capacity {
     this.#weight = weight;
     return weight;
   }
+}
+
+/**
+ * Returns the factor for a weight that leaves about the fraction `kept` of a share. The total falls with the weight, so an
+ * agent that outweighs all others must lower it much further. The others do not, because they may all be saturated.
+ */
+function weightFactor(kept: number, share: number): number {
+  return share <= 0.5 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);
 }
 
 /**

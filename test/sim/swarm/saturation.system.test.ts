@@ -26,9 +26,9 @@ interface Sample {
 }
 
 /** Samples a run in which one agent can send only half of its share for `LASTS_MS`. */
-function saturated(seed: number): Sample[] {
+function saturated(seed: number, weight = 1, watchedMs = LASTS_MS + BACK_WITHIN_MS): Sample[] {
   const world = new World(seed, { fidelity: "shares" });
-  for (let i = 0; i < AGENTS; i++) world.join();
+  for (let i = 0; i < AGENTS; i++) world.join(i === 0 ? weight : 1);
   world.runFor(3000);
   const [one] = world.living();
   world.publish(world.living()[1]!, constantRate("load", 1000, 600));
@@ -37,7 +37,7 @@ function saturated(seed: number): Sample[] {
   world.saturate(one!, 0.5);
   world.at(fromMs + LASTS_MS, () => world.saturate(one!, 1));
   const samples: Sample[] = [];
-  for (let atMs = 0; atMs <= LASTS_MS + BACK_WITHIN_MS; atMs += LOOK_EVERY_MS) {
+  for (let atMs = 0; atMs <= watchedMs; atMs += LOOK_EVERY_MS) {
     let [share, offered] = [0, 0];
     for (const agent of world.running()) {
       agent.engine.shares(agent.clock.at(world.elapsedMs), (_, held, offers) => {
@@ -52,6 +52,14 @@ function saturated(seed: number): Sample[] {
 }
 
 describe("the share of a saturated agent", () => {
+  for (const weight of [12, 36, 150])
+    it(`is carried as soon if the agent has the weight ${weight}, which is more than all others together`, () => {
+      const late = saturated(1, weight, LASTS_MS - 1000).filter(
+        ({ atMs, offered }) => atMs >= MOVES_WITHIN_MS && offered < 0.99,
+      );
+      assert.equal(late.length, 0, JSON.stringify(late.slice(0, 3)));
+    });
+
   for (const seed of [1, 2]) {
     const samples = saturated(seed);
     const [first] = samples;
