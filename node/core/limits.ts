@@ -256,6 +256,11 @@ export const LEAVE_POLL_MS = 100;
  */
 export const LEAVE_TIMEOUT_MS = 8000;
 /**
+ * An agent that leaves while it joins stays this long, which is enough for a first link or for a vote that has begun. With
+ * less, a run that only it knows, or the share that the vote gives it, could go with it.
+ */
+export const LEAVE_JOINING_MS = 2000;
+/**
  * During a run, a leaver stays at most this long for the other members to adopt the view without it. A member that is
  * paused for longer may be left without a quorum. A larger value would not fit the 30 s that Kubernetes gives a pod.
  */
@@ -674,6 +679,11 @@ export const HANDOVER = {
   maxRounds: 2 ** 30,
   /** Numbers and rows move this long before their VU. It must be less than the 2 s for which a new view is known ahead. */
   earlyMs: 1000,
+  /**
+   * Members expect a leaver's late arrivals for this long after its share has ended. It is less than the 2 s for which the
+   * leave is known ahead, so that they learn of it before their engines finish. With more, such a run would end later.
+   */
+  lateMs: 1500,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
   /** A message has at most this many ranges, or about 200 kB. A backup gets one message, so further VUs have none. */

@@ -5,7 +5,9 @@ import type { Snapshot } from "../../node/metrics/results.ts";
 import { curveOf, type RateCurve } from "../../node/plan/schedule/curve.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { type BacklogSchedule, LATE_LIMIT_MS, LateBacklog } from "../../node/plan/schedule/late-backlog.ts";
+import { arrivalOfRange, rangeOfArrival } from "../../node/plan/schedule/late-pools.ts";
 import { type Lease, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
+import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { withRates } from "../../node/plan/schedule/scaling.ts";
 import { type Arrival, type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
@@ -23,6 +25,7 @@ interface Work {
   /** The arrivals that this agent owns, or null if only shares are simulated. */
   readonly arrivals: OwnArrivals | null;
   readonly backlog: LateBacklog;
+  readonly ranges: RunRanges;
   /** The backlog has been followed up to this swarm time. */
   backlogAtMs: number;
   started: number;
@@ -79,7 +82,10 @@ export class SimulatedEngine {
   /** Returns true if the core waits for a report on its orders. */
   assign(assignment: Assignment, localMs: number): boolean {
     const closed = this.#assignFixed(assignment, localMs) ?? this.#assignVus(assignment, localMs);
-    if (closed === null) this.#assignArrivals(assignment, localMs);
+    if (closed === null) {
+      this.#assignArrivals(assignment, localMs);
+      this.#adoptLate(this.#work.get(assignment.run)!, localMs + this.#offsetMs);
+    }
     const isAwaited = assignment.ranges !== undefined && closed?.ranges.apply(assignment.ranges) === true;
     if (isAwaited && closed instanceof FixedIterationsWork && closed.reported === "idle") closed.reported = "busy";
     return isAwaited;
@@ -99,6 +105,14 @@ export class SimulatedEngine {
     work.changesAtMs = Number.NEGATIVE_INFINITY;
     work.arrivals?.retarget(assignment.segments, nowMs, work.curve);
     work.backlog.retarget(scheduleOf(assignment));
+  }
+
+  #adoptLate(work: Work, nowMs: number): void {
+    const { assignment, ranges, backlog } = work;
+    if (assignment.ranges === undefined || work.done) return;
+    ranges.apply(assignment.ranges);
+    for (const range of ranges.takeLate())
+      if (!backlog.adopt(arrivalOfRange(assignment.plan, range).k, nowMs).isKept) work.late++;
   }
 
   /** Sets the lease. The engine offers no load after `untilMs`, which is a local time. */
@@ -188,12 +202,13 @@ export class SimulatedEngine {
       const { assignment } = work;
       if (work.done || (nowMs < assignment.startAtMs && !work.hasEnded)) continue;
       if (work.arrivals === null) this.#estimate(work, localMs);
-      work.done = work.hasEnded || (nowMs >= assignment.endAtMs && work.backlog.size === 0);
+      work.done =
+        work.hasEnded || (nowMs >= Math.max(assignment.endAtMs, work.backlog.openUntilMs) && work.backlog.size === 0);
       work.sequence++;
       const { sequence, done, madeUp } = work;
       const [started, late] = [Math.round(work.started), Math.round(work.late)];
       const head = { run: assignment.run, member: this.#options.member, sequence, atMs: nowMs };
-      reports.push(this.#report({ ...head, done, started, late, madeUp }));
+      reports.push(withRanges(this.#report({ ...head, done, started, late, madeUp }), work, done ? "done" : "busy"));
     }
     for (const [run, work] of this.#fixedWork) {
       const { started, left, state, reported } = work;
@@ -278,6 +293,7 @@ export class SimulatedEngine {
       late: 0,
       madeUp: 0,
       backlog: new LateBacklog(scheduleOf(assignment)),
+      ranges: new RunRanges(assignment.plan, 1),
       backlogAtMs: nowMs,
       countedMs: Math.max(nowMs, startAtMs),
       sequence: 0,
@@ -344,8 +360,9 @@ export class SimulatedEngine {
       if (atMs > leaseMs) atMs = Math.max(atMs, backlog.deadlineMs);
       if (atMs > untilMs) break;
       if (backlog.isClosed(atMs)) {
-        backlog.shift();
-        work.late++;
+        const { k } = backlog.shift();
+        if (backlog.mayMove(atMs)) work.ranges.releaseLate(rangeOfArrival(work.assignment.plan, { scenario: 0, k }));
+        else work.late++;
       } else if (backlog.claimSlot(atMs)) {
         work.madeUp++;
         this.#send(work, backlog.shift(), atMs);
@@ -394,17 +411,18 @@ function curveUnder({ plan, factors }: Assignment): RateCurve {
   return curveOf(executor);
 }
 
-function scheduleOf({ plan, factors = [], segments, startAtMs, endAtMs, graceMs }: Assignment): BacklogSchedule {
+function scheduleOf(assignment: Assignment): BacklogSchedule {
+  const { plan, factors = [], segments, startAtMs, endAtMs, graceMs, ranges } = assignment;
   const { executor, gracefulStopMs } = plan.scenarios[0]!;
   if (!("curve" in executor)) throw new Error("the simulator runs arrival rates only");
   const endMs = Math.min(endAtMs, startAtMs + curveOf(executor).durationMs);
   const hardEndMs = endMs + Math.min(gracefulStopMs, graceMs ?? gracefulStopMs);
-  return { executor, factors, segments, startMs: startAtMs, endMs, hardEndMs };
+  return { executor, factors, segments, startMs: startAtMs, endMs, hardEndMs, gracefulStopMs, late: ranges?.late };
 }
 
 function withRanges(
   snapshot: Snapshot,
-  work: FixedIterationsWork | VusWork,
+  work: FixedIterationsWork | VusWork | Work,
   state: "busy" | "idle" | "done",
 ): Snapshot {
   return { ...snapshot, ...(work.assignment.ranges && { ranges: work.ranges.report(state) }) };

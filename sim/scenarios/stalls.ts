@@ -56,6 +56,21 @@ export const STALLS: readonly Scenario[] = [
       } as const,
     })),
   ]),
+  {
+    ...briefStalls("brief-stalls-leave", "all agents are paused for 0.3 s, twice, and half of them leave at once", [
+      ...[2, 3.5].map((atS) => ({ atS, fault: { kind: "pause", who: "all", forS: 0.3 } as const })),
+      { atS: [3.9, 5], fault: { kind: "leave", who: { part: 0.4 } } },
+      { atS: [5, 9], fault: { kind: "leave", who: { part: 0.1 } } },
+    ]),
+    minAgents: 3,
+  },
+  {
+    ...briefStalls("brief-stalls-last-leave", "all agents are paused for 0.3 s, and some leave around the end", [
+      ...[11, 12.5].map((atS) => ({ atS, fault: { kind: "pause", who: "all", forS: 0.3 } as const })),
+      { atS: [13, 16.5], fault: { kind: "leave", who: { part: 0.4 } } },
+    ]),
+    minAgents: 2,
+  },
   sigstop(3, []),
   sigstop(6, []),
   sigstop(20, [takesOver("pause", SILENT_MS)]),

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,7 +27,17 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
 
   /** The agent has an IPC channel so that it leaves if the test dies. */
   async function start(main = MAIN) {
-    const flags = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--json"];
+    const flags = [
+      "--listen",
+      "127.0.0.1:0",
+      "--api",
+      "127.0.0.1:0",
+      "--workers",
+      "1",
+      "--target-url",
+      `${nginx.url}/?hits=`,
+      "--json",
+    ];
     const seed = agents.length === 0 ? [] : ["--join", agents[0].listen];
     const env = { ...process.env, ...PRIVATE_FOLDERS };
     const child = spawn(process.execPath, [main, "agent", ...flags, ...seed], {
@@ -40,26 +51,47 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
 
   const linesOf = (name) => nginx.log().filter(({ uri }) => uri.startsWith(`/?${name}=`));
 
-  /** Publishes a scenario, calls `during` once its load arrives, and checks that each iteration arrived once. */
-  async function run(name, scenario, count, during) {
+  /** Publishes a scenario, calls `during` once its load arrives, and checks that each `value` arrived once. */
+  async function run(
+    name,
+    scenario,
+    count,
+    during,
+    { value = "iterationInTest", data, flags = [], exitCode = 0 } = {},
+  ) {
     const file = join(folder, `${name}.json`);
-    const flow = [{ get: `/?${name}={{ iterationInTest }}`, name }, ...(scenario.flow ?? [])];
-    writeFileSync(file, JSON.stringify({ name, target: nginx.url, scenarios: { s: { ...scenario, flow } } }));
+    const flow = [{ get: `/?${name}={{ ${value} }}`, name }, ...(scenario.flow ?? [])];
+    writeFileSync(file, JSON.stringify({ name, target: nginx.url, data, scenarios: { s: { ...scenario, flow } } }));
     let hasEnded = false;
-    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-").finally(() => (hasEnded = true));
+    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-", ...flags).finally(
+      () => (hasEnded = true),
+    );
     while (linesOf(name).length === 0) {
       if (hasEnded) break;
       await sleep(100);
     }
     await during();
     const { code, stdout, stderr } = await published;
-    assert.equal(code, 0, stderr);
+    assert.equal(code, exitCode, stderr);
     const numbers = linesOf(name).map(({ uri }) => Number(uri.split("=")[1]));
     assert.deepEqual(
       numbers.sort((a, b) => a - b),
       upTo(count),
     );
     return JSON.parse(stdout);
+  }
+
+  async function stall(children, forMs) {
+    for (const child of children) child.kill("SIGSTOP");
+    await sleep(forMs);
+    for (const child of children) child.kill("SIGCONT");
+  }
+
+  /** Adds a fourth member, which the test must make leave. */
+  async function startLeaver() {
+    const leaver = await start();
+    for (const { api } of [agents[0], leaver]) await untilMembers(api, 4, 60_000);
+    return leaver.child;
   }
 
   before(async () => {
@@ -77,17 +109,84 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   it("make up the arrivals of five stalls each, and no second exceeds 1.05 times the rate", async (t) => {
     const scenario = { executor: "constant-arrival-rate", rate: 600, duration: `${SECONDS}s` };
     const { iterations } = await run("stalled", scenario, 600 * SECONDS, async () => {
-      for (let stall = 0; stall < 15; stall++) {
+      for (let i = 0; i < 15; i++) {
         await sleep((1000 * SECONDS) / 16 - 200);
-        agents[stall % 3].child.kill("SIGSTOP");
-        await sleep(200);
-        agents[stall % 3].child.kill("SIGCONT");
+        await stall([agents[i % 3].child], 200);
       }
     });
     const perSecond = Map.groupBy(linesOf("stalled"), ({ at }) => Math.floor(at));
     const busiest = Math.max(...perSecond.values().map(({ length }) => length));
     t.diagnostic(`${iterations.madeUp} made up, and ${busiest} in the busiest second`);
     assert.ok(iterations.madeUp > 0 && busiest <= 630, `${busiest}`);
+  });
+
+  it("start the arrivals of a stall at once under --late-limit", async () => {
+    const scenario = { executor: "constant-arrival-rate", rate: 300, duration: "3s" };
+    const stalled = () => stall([agents[1].child], 200);
+    const { iterations } = await run("limit", scenario, 900, stalled, { flags: ["--late-limit", "5s"] });
+    assert.equal(iterations.madeUp, undefined);
+  });
+
+  /** Making up 400 ms takes 10 s, so most of it is left when the leaver's share ends. */
+  async function stallAndLeave(leaver) {
+    for (let i = 0; i < 2; i++) await sleep(1000).then(() => stall([leaver, agents[1].child], 200));
+    leaver.kill("SIGTERM");
+  }
+
+  const busy = { executor: "constant-arrival-rate", rate: 400, duration: "10s" };
+
+  it("make up the late arrivals of one that leaves", async () => {
+    const leaver = await startLeaver();
+    const { iterations } = await run("backlog", busy, 4000, () => stallAndLeave(leaver));
+    assert.deepEqual([iterations.started, iterations.lost, iterations.madeUp > 40], [4000, 0, true]);
+  });
+
+  it("make up late arrivals on their connections, wherever a leave moves those", async (t) => {
+    const leaver = await startLeaver();
+    let text = "";
+    const server = createServer((socket) => socket.on("error", () => {}).on("data", (data) => (text += data)));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    const file = join(folder, "connections.json");
+    const scenarios = { s: { ...busy, connections: 40, flow: [{ send: "{{ iterationInTest }}\n" }] } };
+    writeFileSync(
+      file,
+      JSON.stringify({ name: "lines", target: `tcp://127.0.0.1:${server.address().port}`, scenarios }),
+    );
+    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-");
+    await Promise.race([published, once(server, "connection")]);
+    await stallAndLeave(leaver);
+    const { code, stdout, stderr } = await published;
+    assert.equal(code, 0, stderr);
+    // On a busy machine an arrival may find its connection still opening, which is the plan's own limit.
+    const { started, lost, dropped, madeUp } = JSON.parse(stdout).iterations;
+    t.diagnostic(`${madeUp} made up, ${dropped.max_vus ?? 0} found their connection busy`);
+    assert.deepEqual([started + (dropped.max_vus ?? 0), lost, madeUp > 40], [4000, 0, true]);
+    const lines = text.trim().split("\n");
+    assert.deepEqual([lines.length, new Set(lines).size], [started, started]);
+  });
+
+  it("use each unique row of constant VUs once, and those of one that leaves too", async () => {
+    const leaver = await startLeaver();
+    // A table of this size is dealt at once. It lasts 8 s, and the run ends with code 111 because the VUs want more.
+    const data = { rows: { order: "unique", fields: ["n"], rows: upTo(96).map((n) => [n]) } };
+    const scenario = { executor: "constant-vus", vus: 12, duration: "13s", flow: [{ think: "1s" }] };
+    await run("rows", scenario, 96, () => leaver.kill("SIGTERM"), { value: "n", data, exitCode: 111 });
+  });
+
+  it("start one run for POST /tests with one key, on two agents at once and again after its end", async () => {
+    const request = {
+      method: "POST",
+      headers: { "idempotency-key": "k" },
+      body: '{"hits_per_sec":50,"duration_sec":1}',
+    };
+    const post = async ({ api }) => (await (await fetch(`${api}/tests`, request)).json()).test_id;
+    const ids = await Promise.all(agents.slice(0, 2).map(post));
+    assert.match(ids[0], /^hits-/);
+    const stateOf = async () => (await (await fetch(`${agents[2].api}/api/v1/runs/${ids[0]}`)).json()).state;
+    while ((await stateOf()) !== "finished") await sleep(100);
+    assert.deepEqual([ids[1], await post(agents[2]), await stateOf()], [ids[0], ids[0], "finished"]);
+    assert.equal(linesOf("hits").length, 50);
   });
 
   const fixed = { executor: "per-vu-iterations", vus: 12, iterations: 40, flow: [{ think: "250ms" }] };

@@ -1,14 +1,14 @@
-// The entry point for work that is done once in a run: fixed iterations, unique rows and a script's iteration numbers.
-// What is left of it follows its VU when members join, leave or crash. Other runs pass through unchanged.
+// The entry point for work that is done once in a run: fixed iterations, unique rows, a script's iteration numbers and
+// late arrivals. What is left of it follows its VU when members come and go. Other runs pass through unchanged.
 
 import type { Snapshot } from "../../metrics/results.ts";
-import { poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
+import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
 import type { Frame } from "../frame.ts";
 import { HANDOVER, startOf, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
-import { endAtMs, isActive } from "../runs/run-record.ts";
+import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { levelOf } from "../view/levels.ts";
 import { Owners, takesHandovers } from "./owners.ts";
@@ -39,7 +39,22 @@ export class Handovers {
     const { membership, leavesAtMs } = this.#deps;
     const { view } = membership.agreement;
     const handsOver = leavesAtMs() < endAtMs(run) && this.#hasTaker();
-    return { orders: this.#runs.get(run.spec.id)?.orders ?? [], handsOver, isInSwarm: view.size > 1 };
+    const orders = this.#runs.get(run.spec.id)?.orders ?? [];
+    return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
+  }
+
+  /** A leave that takes effect well after the run's end hands nothing over, because the leaver has had time to catch up. */
+  #lateOrdersOf(run: RunRecord): LateOrders {
+    const { membership, leavesAtMs } = this.#deps;
+    const isInTime = (untilMs: number): boolean => untilMs < endAtMs(run) + HANDOVER.lateMs;
+    if (leavesAtMs() !== Number.POSITIVE_INFINITY) {
+      const isAwaited = leavesAtMs() < endAtMs(run) || isInTime(membership.own().untilMs);
+      return { handsOver: isAwaited && run.control.stopAtMs === null && this.#hasTaker(), expectsUntilMs: 0 };
+    }
+    let expectsUntilMs = 0;
+    for (const { state, untilMs } of membership.members.all())
+      if (state === "left" && isInTime(untilMs)) expectsUntilMs = Math.max(expectsUntilMs, untilMs + HANDOVER.lateMs);
+    return { handsOver: false, expectsUntilMs };
   }
 
   /**
@@ -71,7 +86,7 @@ export class Handovers {
     for (const [id, handover] of this.#runs) {
       const run = runs.get(id);
       if (run === undefined) this.#runs.delete(id);
-      if (run === undefined || !this.#isUnderWay(run, nowMs)) continue;
+      if (run === undefined || !this.#isUnderWay(run, nowMs) || !handover.needsTurns()) continue;
       const ownersAt = (atMs: number) => new Owners(membership, run, handover.isClosed || atMs >= leavesAtMs(), atMs);
       // A leaver hands over exactly what is left, and a minority that holds its share could not reach its backup.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
@@ -93,18 +108,18 @@ export class Handovers {
   #underWay(nowMs: number): RunHandover[] {
     return [...this.#runs].flatMap(([id, handover]) => {
       const run = this.#deps.runs.get(id);
-      return run !== undefined && this.#isUnderWay(run, nowMs) ? [handover] : [];
+      return run !== undefined && this.#isUnderWay(run, nowMs) && handover.needsTurns() ? [handover] : [];
     });
   }
 
   #isUnderWay(run: RunRecord, nowMs: number): boolean {
-    return (
-      this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isActive(run, nowMs)
-    );
+    const isOpen = isActive(run, nowMs) || (hasArrivals(run) && run.control.stopAtMs === null && isEnding(run, nowMs));
+    return this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isOpen;
   }
 
-  #hasRanges({ spec }: RunRecord): boolean {
-    return levelOf(this.#deps.membership.own()) >= HANDOVER.level && poolsOf(spec.plan).some((pool) => pool.isMovable);
+  #hasRanges(run: RunRecord): boolean {
+    if (levelOf(this.#deps.membership.own()) < HANDOVER.level) return false;
+    return hasArrivals(run) || poolsOf(run.spec.plan).some((pool) => pool.isMovable);
   }
 
   #hasTaker(): boolean {
@@ -118,4 +133,8 @@ export class Handovers {
     this.#runs.set(run.spec.id, handover);
     return handover;
   }
+}
+
+function hasArrivals({ spec }: RunRecord): boolean {
+  return spec.plan.scenarios.some(({ executor }) => "curve" in executor);
 }

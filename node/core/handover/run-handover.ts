@@ -4,6 +4,7 @@
 // repeat them.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { latePoolsOf } from "../../plan/schedule/late-pools.ts";
 import { keyOf, type Order, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
@@ -50,9 +51,9 @@ export class RunHandover {
 
   constructor({ spec }: RunRecord, membership: Membership, out: Outbox) {
     this.#membership = membership;
-    this.#pools = poolsOf(spec.plan);
+    this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan)];
     this.#send = (to, message) => out.send(to, { handover: { run: spec.id, ...message } });
-    this.#reservation = new Reservation(this.#pools, membership, this.#send);
+    this.#reservation = new Reservation(poolsOf(spec.plan), membership, this.#send);
     this.#limits = this.#reservation.limits;
   }
 
@@ -61,6 +62,11 @@ export class RunHandover {
     const { view } = this.#membership.agreement;
     const isSending = this.#transfers.values().some(({ to }) => view.positionOf(to) >= 0);
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
+  }
+
+  /** Returns false if only late arrivals can move in this run, and none is on its way. That is nearly always so. */
+  needsTurns(): boolean {
+    return this.#limits.length + this.#loose.length + this.#transfers.size > 0;
   }
 
   /** Returns true once after orders have been added. */
@@ -123,7 +129,9 @@ export class RunHandover {
     const endsMs = this.#startsMs(run).map(
       (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
     );
-    const isNeeded = ({ pool }: Range): boolean => nowMs < endsMs[pool]!;
+    // Late arrivals are made up after the end too. Agents that have finished would pass them to each other forever.
+    const keepsLate = !this.isClosed || this.#membership.own().state === "left";
+    const isNeeded = (range: Range): boolean => (this.#isLate(range) ? keepsLate : nowMs < endsMs[range.pool]!);
     this.#held = this.#held.filter(isNeeded);
     this.#loose = this.#loose.filter(isNeeded);
     const isCurrent = this.#applied >= this.#awaited;
@@ -160,8 +168,10 @@ export class RunHandover {
    */
   #destinations(now: Owners, soon: Owners): (range: Range) => MemberId | null {
     const early = new Set<number>();
-    for (const { pool, vu } of [...this.#held, ...this.#loose])
-      if (this.#pools[pool]!.kind !== "iterations" && soon.destinationOf(vu) === null) early.add(pool);
+    for (const { pool, vu } of [...this.#held, ...this.#loose]) {
+      const { kind } = this.#pools[pool]!;
+      if ((kind === "numbers" || kind === "rows") && soon.destinationOf(vu) === null) early.add(pool);
+    }
     return ({ pool, vu }) => (early.has(pool) ? soon : now).destinationOf(vu);
   }
 
@@ -173,7 +183,7 @@ export class RunHandover {
     const batches = new Map<MemberId, Range[]>();
     for (const range of loose) {
       const to = destinationOf(range);
-      if (to === null && mayAdd && !inEngine.has(keyOf(range))) {
+      if (to === null && mayAdd && (this.#isLate(range) || !inEngine.has(keyOf(range)))) {
         inEngine.add(keyOf(range));
         add.push(range);
       } else if (to === null || this.#reservation.covers(range)) this.#loose.push(range);
@@ -195,7 +205,8 @@ export class RunHandover {
     this.#limits = limits;
     this.#hasNewOrders = true;
     this.orders = [...this.orders, { sequence: ++this.#sequence, release, limits, add }];
-    if (changesRanges || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
+    const changesTables = release.length > 0 || add.some((range) => !this.#isLate(range));
+    if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 
   /** Takes over from the members that this agent backs up, and gives up what its own backup may have taken over. */
@@ -232,8 +243,13 @@ export class RunHandover {
     return this.#pools.map(({ scenario }) => control.startAtMs! + spec.plan.scenarios[scenario]!.startTimeMs);
   }
 
+  #isLate({ pool }: Range): boolean {
+    return this.#pools[pool]!.kind === "arrivals";
+  }
+
   #isValid({ pool, vu, from, to }: Range): boolean {
     const known = this.#pools[pool];
+    if (known?.kind === "arrivals" && to !== from + 1) return false;
     return known?.isMovable === true && vu < known.vus && from < to && vu + known.vus * (to - 1) < known.total;
   }
 }

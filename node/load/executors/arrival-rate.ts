@@ -4,9 +4,10 @@ import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog } from "../../plan/schedule/late-backlog.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
+import type { LateOrders } from "../../plan/schedule/pools.ts";
 import { RoundRobinWalk } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
-import { OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
@@ -25,6 +26,10 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions {
   /** This worker ignores arrivals that are due before this swarm time. */
   readonly fromMs: number;
   readonly clock: Pick<SharedClock, "monotonicOf" | "swarmOf">;
+  readonly gracefulStopMs: number;
+  readonly late?: LateOrders | undefined;
+  /** Receives the numbers of the late arrivals that another owner should make up. */
+  onReleased(ks: readonly number[]): void;
 }
 
 export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
@@ -37,8 +42,12 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #vus: VuNumbers | VuRoundRobin;
   readonly #backlog: VuBacklog;
   readonly #late: LateBacklog;
+  /** These late arrivals have left the backlog for another owner in the current turn. */
+  readonly #released: number[] = [];
   /** The swarm time at which the stripe changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
+  /** True if the backlog may have arrivals whose connections belong to another worker. */
+  #mayHaveMoved = false;
   #nowMs = 0;
   #highestK = -1;
   /** The monotonic time of swarm time 0 when it was last checked, and the swarm time after its latest step forward. */
@@ -53,7 +62,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   };
 
   constructor(options: ArrivalRateLoadOptions) {
-    const { executor, factors, span, segments, fromMs } = options;
+    const { executor, factors, span, segments, fromMs, gracefulStopMs, late } = options;
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
     const { connections } = executor;
@@ -67,7 +76,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       start: (k, atMs) => this.#begin(k, atMs),
       drop: (reason, atMs) => this.drop(reason, atMs),
     });
-    this.#late = new LateBacklog({ executor, factors, segments, ...span });
+    this.#late = new LateBacklog({ executor, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#endMs = span.endMs;
     const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new RoundRobinWalk(stripe, connections);
@@ -84,6 +93,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#backlog.turn(nowMs, limit)) return true;
     const isLeased = nowMs <= lease.untilMs;
     const more = (isLeased && this.#pacer.turn(nowMs, limit, this)) || this.#makeUp(isLeased ? limit : 0);
+    if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
     // Connections are released only once nothing is due, because arrivals from before the stripe change still need
     // them.
     if (!more && this.#vus instanceof VuRoundRobin && nowMs >= this.#stripeUntilMs) this.#followStripe();
@@ -92,9 +102,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
 
   nextAtMs(): number {
     if (!this.#backlog.isEmpty) return this.#nowMs;
+    const { openUntilMs } = this.#late;
     // A turn is also needed at a stripe change with no arrivals left, to close connections that move to another worker.
     return Math.min(
       this.#pacer.nextAtMs(),
+      this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
       this.#late.size > 0 ? Math.min(this.#late.nextAtMs(this.#nowMs), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
       this.#vus instanceof VuRoundRobin ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
     );
@@ -102,20 +114,30 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
 
   isOver(nowMs: number): boolean {
     if (!this.#backlog.isEmpty || this.#late.size > 0) return false;
-    return nowMs >= this.#endMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
+    return nowMs >= this.#late.openUntilMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
   }
 
-  retarget({ factors, segments, endAtMs, hardEndMs }: Retarget, nowMs: number, lease: Lease): void {
+  retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
     this.#followLease(lease);
     if (endAtMs < this.#endMs && endAtMs <= nowMs) this.#backlog.stop();
     this.#endMs = endAtMs;
     this.#pacer.end(endAtMs, nowMs, this);
     this.#pacer.retarget(segments, nowMs, this, curveOf(scaled(this.#options.executor, factors)));
-    const { executor, span } = this.#options;
-    this.#late.retarget({ executor, factors, segments, startMs: span.startMs, endMs: endAtMs, hardEndMs });
+    const { executor, gracefulStopMs } = this.#options;
+    const span = { startMs: this.#options.span.startMs, endMs: endAtMs, hardEndMs };
+    this.#late.retarget({ executor, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Puts a late arrival of another owner into the backlog. */
+  adopt(k: number, nowMs: number): void {
+    // An empty backlog needs no turns, so the time since the last one was no delay.
+    if (this.#late.size === 0) this.#nowMs = nowMs;
+    const { atMs, isKept } = this.#late.adopt(k, nowMs);
+    if (isKept) this.#kept(k);
+    else this.drop("late", atMs);
   }
 
   taken(nextAtMs: number): void {
@@ -170,17 +192,22 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
       this.#steppedToMs = clock.swarmOf(monotonicMs());
       // The step would count as latency of the arrivals that are waiting.
-      while (this.#late.size > 0) this.#giveUpOldest();
+      while (this.#late.size > 0) this.#giveUp(this.#late.shift());
     }
     this.#epochMs = epochMs;
   }
 
   #keep(k: number, atMs: number, nowMs: number): void {
-    const { arena, scenario, worker } = this.#options;
+    const { worker } = this.#options;
     this.#followClock();
     const mayWait = worker.isSaturated !== true && atMs >= this.#steppedToMs;
-    if (mayWait && this.#late.add({ k, atMs }, nowMs)) arena.deferred(scenario);
+    if (mayWait && this.#late.add({ k, atMs }, nowMs)) this.#kept(k);
     else this.drop("late", atMs);
+  }
+
+  #kept(k: number): void {
+    this.#options.arena.deferred(this.#options.scenario);
+    this.#mayHaveMoved ||= this.#vus instanceof VuRoundRobin && !this.#vus.ownsVuOf(k);
   }
 
   /** Starts at most `limit` late arrivals whose slots have come. Returns true if more may be due. */
@@ -190,18 +217,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#followClock();
     const { arena, scenario, inFlight, worker, clock, gate } = this.#options;
     const isGivenUp = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
-    if (isGivenUp) while (late.size > 0) this.#giveUpOldest();
+    if (isGivenUp) while (late.size > 0) this.#passOn(late.shift());
     if (this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
+    this.#passOnMoved();
     for (let starts = 0; late.size > 0; starts++) {
       if (starts >= limit) return limit > 0;
       const startMs = monotonicMs();
       if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
       const { k, atMs } = late.oldest!;
-      // Another thread has the connection now, and a second one would log in with the same identity.
-      if (this.#vus instanceof VuRoundRobin && !this.#vus.ownsVuOf(k)) {
-        this.#giveUpOldest();
-        continue;
-      }
       const vu = inFlight.size < this.#slots && worker.inFlight < MAX_IN_FLIGHT_PER_WORKER ? this.#vus.take(k) : null;
       if (vu === null) break;
       late.shift();
@@ -213,9 +236,23 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     return false;
   }
 
-  #giveUpOldest(): void {
+  /** Another thread has the connections of these arrivals now, and a second one would log in with the same identity. */
+  #passOnMoved(): void {
+    const vus = this.#vus;
+    if (!this.#mayHaveMoved || !(vus instanceof VuRoundRobin)) return;
+    this.#mayHaveMoved = false;
+    for (const arrival of this.#late.remove((k) => !vus.ownsVuOf(k))) this.#passOn(arrival);
+  }
+
+  #passOn(arrival: Arrival): void {
+    if (!this.#late.mayMove(this.#nowMs)) return this.#giveUp(arrival);
+    this.#options.arena.releaseDeferred(this.#options.scenario);
+    this.#released.push(arrival.k);
+  }
+
+  #giveUp({ atMs }: Arrival): void {
     this.#options.arena.takeDeferred(this.#options.scenario, false);
-    this.drop("late", this.#late.shift().atMs);
+    this.drop("late", atMs);
   }
 
   drop(reason: DropReason, atMs: number): void {
@@ -244,6 +281,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const isUnbounded = executor.maxVUs === null || this.#vus instanceof VuRoundRobin;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, executor.maxVUs!));
     this.#vus.follow(stripe, () => inFlight.vus());
+    this.#mayHaveMoved = true;
     this.#stripeUntilMs = nextChangeMs(this.#segments, this.#nowMs);
   }
 }

@@ -2,6 +2,7 @@
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
+import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -60,6 +61,7 @@ export interface Retarget {
   readonly endAtMs: number;
   /** Iterations in flight are interrupted at this time. */
   readonly hardEndMs: number;
+  readonly late?: LateOrders | undefined;
 }
 
 /**

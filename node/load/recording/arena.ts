@@ -199,6 +199,11 @@ export class Arena {
     if (isMadeUp) this.#numbers[at + MADE_UP]!++;
   }
 
+  /** Removes an arrival from that backlog which another owner will start or drop. */
+  releaseDeferred(scenario: number): void {
+    this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]!--;
+  }
+
   /** Returns the number of late arrivals that wait to be made up, in all scenarios. */
   backlog(): number {
     let waiting = 0;

@@ -1,6 +1,8 @@
 // The messages between the load engine's main thread and its workers.
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import type { LateArrival } from "../../plan/schedule/late-pools.ts";
+import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -49,6 +51,7 @@ export interface StartMessage {
   readonly thread: number;
   readonly ranges: readonly SharedArrayBuffer[];
   readonly factors?: readonly Factor[] | undefined;
+  readonly late?: LateOrders | undefined;
   readonly ignoresLease: boolean;
   readonly inputs?: RunInputs | undefined;
   readonly shape: ArenaShape;
@@ -64,6 +67,14 @@ export interface RetargetMessage {
   readonly factors?: readonly Factor[] | undefined;
   readonly segments: readonly Segment[];
   readonly assigned: readonly Stripe[];
+  readonly late?: LateOrders | undefined;
+}
+
+/** Passes late arrivals from a worker that cannot make them up, or to the worker that should. */
+export interface LateMessage {
+  readonly kind: "late";
+  readonly run: string;
+  readonly arrivals: readonly LateArrival[];
 }
 
 /** Wakes a worker after swarm time has shifted, because its next arrival may now be due earlier. */
@@ -79,7 +90,7 @@ export interface PreloadMessage {
   readonly inputs: RunInputs;
 }
 
-export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | WakeMessage;
+export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMessage | WakeMessage;
 
 /**
  * Reports that the worker has finished a run: nothing is in flight, nothing more will start, and the arena is final.
@@ -107,7 +118,13 @@ export interface LimitedMessage {
   readonly run: string;
 }
 
-export type FromWorker = LimitedMessage | { readonly kind: "preloaded" } | FinishedMessage | ReadyMessage | Notice;
+export type FromWorker =
+  | LimitedMessage
+  | LateMessage
+  | { readonly kind: "preloaded" }
+  | FinishedMessage
+  | ReadyMessage
+  | Notice;
 
 /** The settings of the thread that runs one setup or teardown. */
 export interface PhaseSettings {

@@ -2,6 +2,7 @@
 
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
+import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
@@ -22,7 +23,7 @@ import type { Protocols } from "../protocols/protocols.ts";
 import { Arena } from "../recording/arena.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Targets } from "../session/targets.ts";
-import type { Notice, RetargetMessage, StartMessage } from "./messages.ts";
+import type { LateMessage, Notice, RetargetMessage, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
@@ -39,6 +40,8 @@ export interface RunDeps {
   notify(notice: Notice): void;
   /** Tells the main thread that a run has used up the rounds that the agent has reserved. */
   onLimited?(run: string): void;
+  /** Gives the main thread late arrivals that another owner should make up. */
+  onReleased?(message: LateMessage): void;
   readonly runners: Runners;
 }
 
@@ -142,7 +145,7 @@ export class RunLoad {
   retarget(message: RetargetMessage, nowMs: number): void {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
-    const { segments, assigned } = message;
+    const { segments, assigned, late } = message;
     this.#segments = segments;
     plan.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
@@ -151,8 +154,16 @@ export class RunLoad {
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
       const factors = factorsOf(scenario, message.factors);
       const { endMs: endAtMs, hardEndMs } = part.span;
-      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs }, nowMs, lease);
+      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs, late }, nowMs, lease);
     });
+  }
+
+  /** Takes over late arrivals from another owner. */
+  adopt(arrivals: readonly LateArrival[], nowMs: number): void {
+    for (const { scenario, k } of arrivals) {
+      const { load } = this.#parts[scenario]!;
+      if (load instanceof ArrivalRateLoad) load.adopt(k, nowMs);
+    }
   }
 
   /** Interrupts all iterations in flight. */
@@ -199,7 +210,11 @@ export class RunLoad {
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
     const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, intervalAt };
-    const load = loadOf(scenario.executor, { ...common, ...data, pacingMs: scenario.pacingMs }, this.#start, clock);
+    const { pacingMs, gracefulStopMs } = scenario;
+    const onReleased = (ks: readonly number[]): void =>
+      this.#deps.onReleased?.({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
+    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased };
+    const load = loadOf(scenario.executor, options, this.#start, clock);
     const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
     return { load, inFlight, meter, ownership, deal, span };
   }
@@ -239,7 +254,9 @@ interface CommonOptions extends DataOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
+  readonly gracefulStopMs: number;
   intervalAt(swarmMs: number): number;
+  onReleased(ks: readonly number[]): void;
 }
 
 function loadOf(executor: Executor, common: CommonOptions, start: StartMessage, clock: SharedClock): ScenarioLoad {
@@ -247,7 +264,7 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage, 
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate":
-      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, clock });
+      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, late: start.late, clock });
     case "constant-vus":
     case "ramping-vus":
       return new VusLoad({ ...common, executor, clock });

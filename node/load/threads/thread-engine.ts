@@ -1,10 +1,11 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
 import type { Snapshot } from "../../metrics/results.ts";
+import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { CIRCLE, cut, position, type Stripe } from "../../plan/schedule/stripe.ts";
+import { CIRCLE, cut, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
@@ -15,7 +16,7 @@ import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { Notice } from "./messages.ts";
+import type { LateMessage, Notice } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { ThreadPool } from "./thread-pool.ts";
@@ -113,6 +114,7 @@ export class ThreadEngine {
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message.run);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
+        else if (message.kind === "late") this.#released(message);
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
         else if (message.kind !== "ready") this.#noticed(message);
       },
@@ -173,9 +175,11 @@ export class ThreadEngine {
         endAtMs,
         graceMs,
         factors,
+        late: a.ranges?.late,
         ...this.#sharesOf(index, run),
       });
     });
+    this.#passLate(run);
     // The caller may be the core, which must not be entered again from here.
     if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
   }
@@ -257,6 +261,7 @@ export class ThreadEngine {
       run.parts.push({ ...report.addArena(), fromMs, finished: false });
       this.#startIn(index, run, !beginning.isResumed);
     }
+    this.#passLate(run);
     this.#scheduleReport(run);
   }
 
@@ -294,6 +299,7 @@ export class ThreadEngine {
       fromMs,
       thread: index,
       ranges: run.ranges.memories,
+      late: run.assignment.ranges?.late,
       shape,
       memory,
       isFirst,
@@ -314,6 +320,31 @@ export class ThreadEngine {
         startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
       ),
     };
+  }
+
+  /** Gives each late arrival that the core has sent to the thread that owns its VU, or else to any thread. */
+  #passLate(run: Run): void {
+    const late = run.ranges.takeLate();
+    if (late.length === 0) return;
+    const { run: id, plan } = run.assignment;
+    const stripes = run.parts.map((_, index) => stripeAt(this.#sharesOf(index, run).segments, this.#now()));
+    const byThread = Map.groupBy(late, ({ vu }) => {
+      const owner = stripes.findIndex((stripe) => owns(stripe, vu));
+      return owner < 0 ? vu % stripes.length : owner;
+    });
+    for (const [index, ranges] of byThread)
+      this.#threads.post(index, { kind: "late", run: id, arrivals: ranges.map((one) => arrivalOfRange(plan, one)) });
+  }
+
+  /**
+   * An agent that leaves reports at once. Any other waits for its next report, because an arrival comes back as long as the
+   * core and the threads disagree on its owner.
+   */
+  #released({ run: id, arrivals }: LateMessage): void {
+    const run = this.#runs.get(id);
+    if (run === undefined) return;
+    for (const arrival of arrivals) run.ranges.releaseLate(rangeOfArrival(run.assignment.plan, arrival));
+    if (run.assignment.ranges?.late?.handsOver === true) this.#reportNow(run);
   }
 
   #noticed(notice: Notice): void {

@@ -13,7 +13,15 @@ import { allocateArena } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { Alarm } from "./alarm.ts";
 import { collectGarbage } from "./garbage.ts";
-import type { FromWorker, Notice, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
+import type {
+  FromWorker,
+  LateMessage,
+  Notice,
+  PreloadMessage,
+  StartMessage,
+  ToWorker,
+  WorkerSettings,
+} from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { loadRunners } from "./runners.ts";
 import { watchSaturation } from "./saturation.ts";
@@ -50,8 +58,9 @@ const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();
 
 const notify = (notice: Notice): void => port.postMessage(notice);
+const onReleased = (message: LateMessage): void => port.postMessage(message satisfies FromWorker);
 const onLimited = (run: string): void => port.postMessage({ kind: "limited", run } satisfies FromWorker);
-const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, onLimited, runners };
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, onLimited, onReleased, runners };
 watchSaturation(deps.worker);
 const runs = new Map<string, RunLoad>();
 const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
@@ -165,6 +174,7 @@ port.on("message", (message: ToWorker) => {
   if (message.kind === "start") start(message);
   else if (message.kind === "preload") void preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
+  else if (message.kind === "late") runs.get(message.run)?.adopt(message.arrivals, now());
   loop();
 });
 port.postMessage({ kind: "ready" } satisfies FromWorker);

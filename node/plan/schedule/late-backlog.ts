@@ -3,6 +3,7 @@
 
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
+import type { LateOrders } from "./pools.ts";
 import { type Factor, factorAt, scaled } from "./scaling.ts";
 import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
 import { CIRCLE } from "./stripe.ts";
@@ -46,6 +47,10 @@ export interface BacklogSchedule {
   /** The scenario ends at `endMs`, and its iterations are interrupted at `hardEndMs`. */
   readonly endMs: number;
   readonly hardEndMs: number;
+  /** The scenario's own `gracefulStop`, which a leave does not shorten. */
+  readonly gracefulStopMs: number;
+  /** The field is absent if no arrival can move to another owner. */
+  readonly late?: LateOrders | undefined;
 }
 
 export class LateBacklog {
@@ -88,6 +93,19 @@ export class LateBacklog {
     return isCutShort ? endMs : endMs + Math.max(0, hardEndMs - endMs) / 2;
   }
 
+  /** The scenario is not over before this time, even with an empty backlog. */
+  get openUntilMs(): number {
+    const { endMs, late } = this.#schedule;
+    return Math.max(endMs, Math.min(late?.expectsUntilMs ?? endMs, this.deadlineMs));
+  }
+
+  /** Returns true if an arrival that this owner cannot make up should go to another one instead of being dropped. */
+  mayMove(nowMs: number): boolean {
+    const { startMs, gracefulStopMs, late } = this.#schedule;
+    if (late === undefined) return false;
+    return nowMs < (late.handsOver ? startMs + this.#curve.durationMs + gracefulStopMs / 2 : this.openUntilMs);
+  }
+
   retarget(schedule: BacklogSchedule): void {
     this.#schedule = schedule;
     this.#curve = curveOf(scaled(schedule.executor, schedule.factors));
@@ -119,7 +137,20 @@ export class LateBacklog {
     const { segments, startMs } = this.#schedule;
     const perSecond = (this.#curve.rateAt(arrival.atMs - startMs) * stripeAt(segments, arrival.atMs).width) / CIRCLE;
     const capacity = Math.min(MAX_BACKLOG, Math.max(MIN_BACKLOG, BACKLOG_SECONDS * perSecond));
-    if (this.size >= capacity || nowMs >= this.deadlineMs) return false;
+    return this.#push(arrival, capacity, nowMs);
+  }
+
+  /**
+   * Takes over arrival `k` from another owner, and returns when it was due and whether it could be kept. It had room in
+   * that owner's backlog, whose share comes here too, so it has room here.
+   */
+  adopt(k: number, nowMs: number): { readonly atMs: number; readonly isKept: boolean } {
+    const atMs = Math.min(nowMs, this.#schedule.startMs + this.#curve.timeOfMs(k));
+    return { atMs, isKept: this.#push({ k, atMs }, MAX_BACKLOG, nowMs) };
+  }
+
+  #push(arrival: Arrival, capacity: number, nowMs: number): boolean {
+    if (this.size >= capacity || (nowMs >= this.deadlineMs && !this.mayMove(nowMs))) return false;
     if (this.size === 0) this.#slots?.skipUntil(nowMs);
     this.#arrivals.push(arrival);
     return true;
@@ -159,6 +190,13 @@ export class LateBacklog {
     if (2 * this.#first >= this.#arrivals.length)
       [this.#arrivals, this.#first] = [this.#arrivals.slice(this.#first), 0];
     return arrival;
+  }
+
+  /** Removes the arrivals for which `isRemoved` is true, and returns them. */
+  remove(isRemoved: (k: number) => boolean): Arrival[] {
+    const all = this.#arrivals.slice(this.#first);
+    [this.#arrivals, this.#first] = [all.filter(({ k }) => !isRemoved(k)), 0];
+    return all.filter(({ k }) => isRemoved(k));
   }
 
   /**

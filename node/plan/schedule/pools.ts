@@ -16,8 +16,11 @@ export const MAX_SCRIPT_NUMBER = 2 ** 40;
 const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
-  /** The numbers are fixed iterations, the `iterationInTest` of a script's VUs, or rows of the `unique` table. */
-  readonly kind: "iterations" | "numbers" | "rows";
+  /**
+   * The numbers are fixed iterations, the `iterationInTest` of a script's VUs, rows of the `unique` table, or late
+   * arrivals (late-pools.ts).
+   */
+  readonly kind: "iterations" | "numbers" | "rows" | "arrivals";
   readonly scenario: number;
   readonly table?: string;
   readonly vus: number;
@@ -52,6 +55,15 @@ export interface RangeOrders {
   readonly handsOver: boolean;
   /** True if there are other members. An engine that has run out of iterations then stays open until the end. */
   readonly isInSwarm: boolean;
+  readonly late?: LateOrders | undefined;
+}
+
+/** Tells the backlogs of late arrivals who leaves. */
+export interface LateOrders {
+  /** True if this agent leaves, and gives back the arrivals that it has not made up by then. */
+  readonly handsOver: boolean;
+  /** An agent that leaves may send arrivals until this swarm time, so the scenario must not be over before. */
+  readonly expectsUntilMs: number;
 }
 
 /** This part of a snapshot tells the core which ranges its engine has. It never leaves the agent. */

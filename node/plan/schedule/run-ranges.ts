@@ -15,6 +15,8 @@ export class RunRanges {
   #released: Range[] = [];
   /** The threads get added ranges in turn. */
   #added = 0;
+  /** These late arrivals have come from the core, and no backlog has them yet. */
+  readonly #late: Range[] = [];
 
   /** The orders up to `applied` are skipped, because an earlier process may have applied them. */
   constructor(plan: Plan, threads: number, applied = 0) {
@@ -36,11 +38,25 @@ export class RunRanges {
       const isLowered = limits.some((limit, pool) => limit < (this.#limits[pool] ?? Number.POSITIVE_INFINITY));
       this.#limits = limits;
       limits.forEach((limit, pool) => this.tables[pool]!.setLimit(limit));
-      for (const range of add)
-        if (!this.tables[range.pool]!.add(range, this.#added++ % this.#threads)) this.#released.push(range);
-      isAwaited ||= isLowered || release.length + add.length > 0;
+      isAwaited ||= isLowered || release.length > 0;
+      for (const range of add) {
+        const table = this.tables[range.pool];
+        if (table === undefined) this.#late.push(range);
+        else if (!table.add(range, this.#added++ % this.#threads)) this.#released.push(range);
+        isAwaited ||= table !== undefined;
+      }
     }
     return isAwaited;
+  }
+
+  /** Returns the late arrivals that orders have added since the last call. */
+  takeLate(): Range[] {
+    return this.#late.splice(0);
+  }
+
+  /** Gives a late arrival back to the core with the next report. */
+  releaseLate(range: Range): void {
+    this.#released.push(range);
   }
 
   /** True if other agents may still send iterations. */

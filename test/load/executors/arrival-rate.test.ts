@@ -51,6 +51,7 @@ function setUp(
     arena.started(0, 0, null);
   };
   const gone: number[] = [];
+  const released: number[] = [];
   const inFlight = {
     size: more.size ?? 0,
     start,
@@ -71,13 +72,27 @@ function setUp(
     inFlight,
     worker,
     intervalAt: () => 0,
+    gracefulStopMs: 10_000,
+    onReleased: (some) => released.push(...some),
   });
   const drops = () => {
     const { dropped } = arena.totals().scenarios[0]!;
     const counts = [...DROP_REASONS.map((reason, i) => [reason, dropped[i]!]), ["waiting", arena.backlog()]];
     return Object.fromEntries(counts.filter(([, count]) => count !== 0));
   };
-  return { load, worker, inFlight, ks, vus, ends, gone, drops, arena, resumeAtMs: () => arena.resumeAtMs(0) - START };
+  return {
+    load,
+    worker,
+    inFlight,
+    ks,
+    vus,
+    ends,
+    gone,
+    released,
+    drops,
+    arena,
+    resumeAtMs: () => arena.resumeAtMs(0) - START,
+  };
 }
 
 for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
@@ -409,6 +424,41 @@ test("a saturated thread drops its late arrivals, and does not prolong the run",
     saturate,
   );
   assert.deepEqual([drops(), startsMs.at(-1)], [{ late: 350 }, 9_999]);
+});
+
+test("a leaver gives back its backlog, with a stall across its end, and the next owner makes all of it up", () => {
+  const late = { handsOver: true, expectsUntilMs: 0 };
+  const leave = { factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 3_000, hardEndMs: START + 7_000, late };
+  const stalls = [
+    [1_000, 200],
+    [2_900, 300],
+  ];
+  const leaver = stalled(long, stalls, (atMs, { load }) => {
+    if (atMs === 1_500) load.retarget(leave, START + atMs, UNBOUNDED);
+  });
+  assert.deepEqual([[...leaver.ks, ...leaver.released].sort((a, b) => a - b), leaver.drops()], [range(0, 3_000), {}]);
+  const next = stalled(long, [], (atMs, { load }) => {
+    if (atMs === 3_200) for (const k of leaver.released) load.adopt(k, START + atMs);
+  });
+  assert.deepEqual([next.madeUp, next.drops(), next.busiest], [leaver.released.length, {}, 1_040]);
+  assert.ok(next.madeUp > 200);
+});
+
+test("late arrivals are given back as soon as their connections move, wherever they are in the backlog", () => {
+  const [kept] = cut([1, 1]);
+  const late = { handsOver: false, expectsUntilMs: 0 };
+  const segments = [...WHOLE, { fromMs: START + 1_500, stripe: kept }];
+  const move = { factors: [], segments, assigned: ALL, endAtMs: START + 10_000, hardEndMs: START + 20_000, late };
+  let nowMs = START + 1_000;
+  const { load, released, arena } = setUp({ ...long, connections: 2_000 }, { nowMs: () => nowMs });
+  load.turn(nowMs, 2_000, UNBOUNDED);
+  load.retarget(move, nowMs, UNBOUNDED);
+  load.turn((nowMs = START + 1_500), 2_000, UNBOUNDED);
+  assert.deepEqual(
+    released,
+    range(0, 1_475).filter((k) => !owns(kept, k) && (k < 975 || k > 1_000)),
+  );
+  assert.ok(arena.backlog() > 700);
 });
 
 test("a stop or a crash of the thread drops the backlog as late", () => {
