@@ -7,13 +7,10 @@
 // they met, because each swarm offers the full rate.
 //
 // The following known defects are tolerated, so that they do not hide new ones:
-// - An agent that leaves before it is admitted may take with it a run that was published to it, and its share goes
-// unoffered for a second or two.
 // - If a run begins just as two swarms meet, each may have set its own start, so a few arrivals are missed or sent
 // twice.
 // - Only a few neighbours replicate a crashed agent's report. If they crash too, however much later, its results are
 // lost. With two agents, or in a small partition, there may be only one replica (1 of 8,000 histories: crash 911793).
-// - If a run is stopped at the very moment it begins, one or two arrivals are not reported.
 // - An agent whose host clock was paused may keep a wrong swarm time, and a second then holds more than the rate.
 
 import type { RunId, RunRecord } from "../../node/core/records.ts";
@@ -22,7 +19,7 @@ import type { Summary } from "../../node/core/summary-type.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
 import { differenceFromRecorded } from "../checks/recorded-results.ts";
-import { ADMISSION_MS, type Execution, type Run } from "./run.ts";
+import type { Execution, Run } from "./run.ts";
 
 export interface Finding {
   /** The name of the violated guarantee, which is usually a key of `SWARM_CHECKS` or `RUN_CHECKS`. */
@@ -80,8 +77,7 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
   },
   "no false ends": falseEnds,
   "no false losses": (_, { agents }, execution) => {
-    const isAllowed =
-      wasPartitioned(execution) || execution.disturbances.some(({ kind }) => kind === "crash" || kind === "hasty");
+    const isAllowed = wasPartitioned(execution) || execution.disturbances.some(({ kind }) => kind === "crash");
     return isAllowed || (agents.lost === 0 && agents.coverage === 1) ? null : JSON.stringify(agents);
   },
   reports,
@@ -139,15 +135,11 @@ function isIterations({ drawn }: Run): boolean {
 
 function unknown({ record: { spec } }: Run, execution: Execution): Verdict {
   const author = execution.world.find(spec.author)!;
-  const wasAdmitted = spec.publishedAtMs - EPOCH_MS > author.startedAtMs + ADMISSION_MS;
-  return author.isRunning || (wasAdmitted && execution.disturbances.length === 0) ? "no agent knows the run" : null;
+  return author.isRunning || execution.disturbances.length === 0 ? "no agent knows the run" : null;
 }
 
 function sameSummary({ replies }: Run, summary: Summary, execution: Execution): Verdict {
-  // An agent that was cut off when a member left may never learn at what time it did (docs/guarantees.md).
-  const textOf = (each: Summary | null): string =>
-    JSON.stringify(each, (key, value) => (key === "left" && wasPartitioned(execution) ? undefined : value));
-  const other = replies.find((one) => textOf(one.summary) !== textOf(summary));
+  const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
   if (other === undefined) return differenceFromRecorded(summary, execution.world.agents);
   if (other.summary === null) return "some agents do not know the run";
   const keys = Object.keys(summary) as (keyof Summary)[];
@@ -191,9 +183,7 @@ function reports(run: Run, { iterations, agents }: Summary, execution: Execution
   const isAdmitted = agents.lost > 0 || agents.coverage < 1 || iterations.lost > 0 || mayBeMore(run, execution);
   const isLittle = wasSeparated(execution) || missing <= UNREPORTED_S * drawn.perSecond * gone;
   const isExplained = missing > 0 && gone > 0 && isAdmitted && isLittle;
-  return isExplained || iterations.scheduled === 0
-    ? null
-    : `${iterations.started} reported, ${came} came; ${JSON.stringify(agents)}`;
+  return isExplained ? null : `${iterations.started} reported, ${came} came; ${JSON.stringify(agents)}`;
 }
 
 function sentOnce(run: Run, _: Summary, execution: Execution): Verdict {

@@ -31,15 +31,9 @@ const AFTER_MS = 16_000;
 const MIN_AGENTS = 3;
 const DRIFT_PPM = 50;
 
-/** A new agent is admitted to the swarm within this time after it starts. */
-export const ADMISSION_MS = 5000;
-
-/**
- * A period in which a fault was active, in milliseconds since the simulation began. The kind `hasty` means that an
- * agent left before it was certain to have been admitted.
- */
+/** A period in which a fault was active, in milliseconds since the simulation began. */
 export interface Disturbance {
-  readonly kind: "crash" | "partition" | "pause" | "slow" | "merge" | "hasty";
+  readonly kind: "crash" | "partition" | "pause" | "slow" | "merge";
   readonly fromMs: number;
   readonly untilMs: number;
 }
@@ -177,7 +171,7 @@ class HistoryRunner {
       case "unplug":
         if (able.length <= MIN_AGENTS) return;
         this.#log(`${action.kind}: agent ${on.index}`);
-        if (action.kind === "leave") return this.#leave(on);
+        if (action.kind === "leave") return this.#world.leave(on.id);
         this.#disturb("crash", 0);
         return this.#world[action.kind](on.id);
       case "pause":
@@ -193,7 +187,7 @@ class HistoryRunner {
   #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Action, { kind: "publish" }>): void {
     const on = which === "newest" ? able.at(-1)! : any;
     const leaves = which === "leaver" && able.length > MIN_AGENTS;
-    if (leaves) this.#leave(on);
+    if (leaves) this.#world.leave(on.id);
     this.#requests.publish(this.#world, on.id, drawn.plan, key, (reply) => {
       if (reply.kind !== "published") return void this.#refusals.push(reply.kind);
       const { run: record, created } = reply;
@@ -230,12 +224,6 @@ class HistoryRunner {
       sides.map((side) => side.map(({ id }) => id)),
     );
     this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(partition));
-  }
-
-  #leave(on: Agent): void {
-    const mergedMs = this.#disturbances.findLast(({ kind }) => kind === "merge")?.fromMs ?? 0;
-    if (this.#world.elapsedMs < Math.max(on.startedAtMs, mergedMs) + ADMISSION_MS) this.#disturb("hasty", 0);
-    this.#world.leave(on.id);
   }
 
   #merge(): void {

@@ -1,7 +1,7 @@
 // Leaves the swarm gracefully. The share moves to other members first, then iterations finish and results are handed
 // over. After that the agent may exit.
 
-import { DRAIN_MS, LEAVE_ADOPTION_MS, LEAVE_POLL_MS, LEAVE_TIMEOUT_MS } from "../limits.ts";
+import { DRAIN_MS, LEAVE_ADOPTION_MS, LEAVE_JOINING_MS, LEAVE_POLL_MS, LEAVE_TIMEOUT_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RunRecord } from "../records.ts";
 import type { Results } from "../results/results.ts";
@@ -9,6 +9,8 @@ import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
+/** An engine that has sent anything has reported within this time of a run's start. */
+const FIRST_REPORT_MS = 2500;
 
 export class GracefulLeave {
   readonly #membership: Membership;
@@ -71,8 +73,20 @@ export class GracefulLeave {
   #endMs(nowMs: number): number {
     const { untilMs, fromMs } = this.#membership.own();
     if (untilMs !== NEVER) return this.#runs.active(nowMs).length === 0 ? Math.min(untilMs, nowMs) : untilMs;
+    if (this.#isStillJoining(nowMs)) return NEVER;
     const endsNow = fromMs === NEVER || this.#membership.isLastToGo() || nowMs >= this.#begunMs + LEAVE_TIMEOUT_MS;
     return endsNow ? nowMs : NEVER;
+  }
+
+  /**
+   * A vote may be about to admit an agent that has asked to join, and the share that it then gets would be missing. An agent
+   * that has only just started may be the only one that knows a run, and may not have reached its peers yet.
+   */
+  #isStillJoining(nowMs: number): boolean {
+    const { agreement, hasRequestedJoin } = this.#membership;
+    if (!agreement.isMember()) return hasRequestedJoin && nowMs < this.#begunMs + LEAVE_JOINING_MS;
+    const isNew = agreement.view.size === 1 && nowMs < agreement.lineage.bornMs + LEAVE_JOINING_MS;
+    return isNew && this.#runs.active(nowMs).some(({ control }) => control.lineage === null);
   }
 
   /**
@@ -91,9 +105,11 @@ export class GracefulLeave {
     if (nowMs >= this.#atMs + DRAIN_MS) return true;
     if (!isHandedOver()) return false;
     const { id, fromMs } = this.#membership.own();
-    // This agent took part even in a run that was stopped before its first report.
-    const tookPart = (run: RunRecord): boolean =>
-      this.#runs.isOurs(run) && endAtMs(run) > Math.max(fromMs, run.control.startAtMs!);
+    // This agent took part even in a run that was stopped before its first report. A stop from just before the start may
+    // have arrived after the first arrivals.
+    const mayHaveSent = (run: RunRecord): boolean =>
+      endAtMs(run) > run.control.startAtMs! || nowMs < run.control.startAtMs! + FIRST_REPORT_MS;
+    const tookPart = (run: RunRecord): boolean => this.#runs.isOurs(run) && endAtMs(run) > fromMs && mayHaveSent(run);
     return this.#runs
       .all()
       .filter(({ control }) => control.startAtMs !== null && control.startAtMs < this.#atMs)

@@ -70,6 +70,7 @@ export class Publisher {
       // a member that sees a majority.
       control:
         stays &&
+        !this.#leavesAlone() &&
         this.#membership.agreement.chain.remembers(this.#self) &&
         nowMs >= this.#mayStartMs() &&
         this.#hasEnoughAgents(input)
@@ -131,7 +132,7 @@ export class Publisher {
    */
   decide(nowMs: number): RunRecord[] {
     const { agreement } = this.#membership;
-    if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs()) return [];
+    if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
       const first = agreement.view.members.find((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
       if (first?.id !== this.#self) return [];
@@ -172,6 +173,11 @@ export class Publisher {
   #mayStartMs(): number {
     const { lineage, view } = this.#membership.agreement;
     return view.size > 1 ? Number.NEGATIVE_INFINITY : lineage.bornMs + this.#startLeadMs / 2;
+  }
+
+  /** A run that the only member started while it leaves would end with it. One that waits can go to any peer. */
+  #leavesAlone(): boolean {
+    return this.#membership.own().state === "left" && this.#membership.agreement.view.size === 1;
   }
 
   #lineage(): LineageId {

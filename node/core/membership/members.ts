@@ -24,10 +24,22 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
     return revised(a, statePrecedence(b) > statePrecedence(a) ? b.state : a.state, fromMs, untilMs);
   }
   const [older, newer] = a.incarnation < b.incarnation ? [a, b] : [b, a];
+  if (lacksDeparture(newer, older))
+    return revised(newer, newer.state, Math.min(newer.fromMs, older.fromMs), older.untilMs);
   // A record issued while the agent's share continues keeps the share's start time. After a removal, the times start
   // afresh.
   const continues = newer.fromMs === NEVER && older.untilMs === NEVER;
   return continues ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
+}
+
+/**
+ * Returns true if only the older record has the times of a leaver's last share. An agent that leaves while it is cut off
+ * does not know that a view has removed it, and a peer that has been in another lineage has forgotten the share's start.
+ */
+function lacksDeparture(newer: MemberRecord, older: MemberRecord): boolean {
+  if (newer.state !== "left" || older.untilMs === NEVER) return false;
+  if (newer.untilMs === NEVER) return newer.fromMs <= older.fromMs;
+  return newer.untilMs === older.untilMs && newer.fromMs === newer.untilMs && older.fromMs < newer.fromMs;
 }
 
 /**
@@ -279,7 +291,8 @@ const placeholders = new WeakMap<ViewMember, MemberRecord>();
 function isRedundant(known: MemberRecord, record: MemberRecord): boolean {
   if (record === known) return true;
   if (record.incarnation > known.incarnation) return false;
-  if (record.incarnation < known.incarnation) return known.fromMs !== NEVER || record.fromMs === NEVER;
+  if (record.incarnation < known.incarnation)
+    return (known.fromMs !== NEVER || record.fromMs === NEVER) && !lacksDeparture(known, record);
   return (
     statePrecedence(record) <= statePrecedence(known) &&
     record.fromMs >= known.fromMs &&
