@@ -20,6 +20,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
 
   peers       Compare requests per CPU-second with every installed load generator. This is the default.
               --only bare,tls,…  --tools loadswarm,wrk,…  --rounds 3  --seconds 10  --json FILE
+              --script FILE adds a k6 script of yours, which must send to __ENV.BASE or __ENV.TARGET_HOSTNAME alone.
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
@@ -43,8 +44,6 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
-  artillery   Compare an Artillery file that has a processor with real Artillery.
-              --rounds 3  --seconds 60
   libraries   Compare our WebSocket handshake, cookie jar and CSV reader with libraries in their place.
               --only ws-connect,cookies,papaparse,…  --rounds 3
   locust      Compare a locustfile with plain Locust in CPU time, time to the first request and memory.
@@ -60,7 +59,6 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   locust: () => import("./locust/compare.ts"),
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
-  artillery: () => import("./artillery.ts"),
   libraries: () => import("./libraries/compare.ts"),
 };
 
@@ -74,6 +72,7 @@ const { values, positionals } = parseArgs({
     rate: { type: "string", default: "20000" },
     precision: { type: "string", default: "normal" },
     json: { type: "string" },
+    script: { type: "string" },
     help: { type: "boolean", default: false },
   },
 });

@@ -1,6 +1,7 @@
 // Implements `npm run bench -- peers` and `row`, which print a comparison, and `docs`, which puts one into the manual.
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
@@ -15,6 +16,7 @@ export interface PeersFlags {
   readonly rounds?: string;
   readonly seconds?: string;
   readonly json?: string;
+  readonly script?: string;
 }
 
 const DOCUMENT = fileURLToPath(new URL("../../docs/benchmarks.md", import.meta.url));
@@ -55,10 +57,12 @@ export function writeDocs(file: string): void {
   writeFileSync(CHART, chart(comparison));
 }
 
-function choiceOf({ only, tools, rounds, seconds }: PeersFlags): Choice {
+function choiceOf({ only, tools, rounds, seconds, script }: PeersFlags): Choice {
   const names = TOOLS.map(({ name }) => name);
+  const possible = WORKLOADS.filter((workload) => workload !== "script-given" || script !== undefined);
   return {
-    workloads: only === undefined ? WORKLOADS : among(only, WORKLOADS, "--only"),
+    workloads: only === undefined ? possible : among(only, possible, "--only"),
+    givenScript: script === undefined ? undefined : resolve(script),
     tools: tools === undefined ? null : among(tools, names, "--tools"),
     rounds: positive(rounds ?? String(ROUNDS), "--rounds"),
     seconds: positive(seconds ?? String(SECONDS), "--seconds"),

@@ -15,6 +15,7 @@ export interface Choice {
   readonly workloads: readonly Workload[];
   /** These are the names of the tools to run. Null selects all of them. */
   readonly tools: readonly string[] | null;
+  readonly givenScript: string | undefined;
   readonly rounds: number;
   readonly seconds: number;
 }
@@ -50,12 +51,19 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
   const samples: Sample[] = [];
   try {
     const jobs = planned(choice, candidates);
-    await warmUp(candidates, choice.workloads, target);
+    await warmUp(candidates, choice, target);
     note(
       `${jobs.length} runs of ${choice.seconds} s, about ${Math.ceil((jobs.length * (choice.seconds + AROUND_SECONDS)) / 60)} minutes`,
     );
     for (const [done, { round, workload, candidate }] of jobs.entries()) {
-      const sample = await once(candidate, { round, workload, seconds: choice.seconds }, target, pins.generator, note);
+      const seconds = choice.seconds * (DESCRIPTIONS[workload].timeFactor ?? 1);
+      const sample = await once(
+        candidate,
+        { round, workload, seconds, givenScript: choice.givenScript },
+        target,
+        pins.generator,
+        note,
+      );
       if (sample === null) continue;
       samples.push(sample);
       note(`${done + 1}/${jobs.length} round ${round} ${shown(sample)}`);
@@ -88,11 +96,22 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
 }
 
 /** Runs loadswarm without measuring it, because the first use of a module fills the compile cache. */
-async function warmUp(candidates: readonly Candidate[], workloads: readonly Workload[], target: Target): Promise<void> {
+async function warmUp(
+  candidates: readonly Candidate[],
+  { workloads, givenScript }: Choice,
+  target: Target,
+): Promise<void> {
   const ours = candidates.find(({ tool }) => tool.binary === null);
   if (ours === undefined) return;
   for (const workload of workloads) {
-    const task: Task = { workload, url: target.urls[DESCRIPTIONS[workload].port], seconds: 1, rate: 100, target };
+    const task: Task = {
+      workload,
+      url: target.urls[DESCRIPTIONS[workload].port],
+      seconds: 1,
+      rate: 100,
+      target,
+      givenScript,
+    };
     await measure(commandOf(ours.tool, ours.path, task), GRACE_MS);
   }
 }
@@ -109,13 +128,18 @@ function planned({ workloads, rounds }: Choice, candidates: readonly Candidate[]
 
 async function once(
   { tool, path }: Candidate,
-  { round, workload, seconds }: { readonly round: number; readonly workload: Workload; readonly seconds: number },
+  {
+    round,
+    workload,
+    seconds,
+    givenScript,
+  }: Pick<Task, "workload" | "seconds" | "givenScript"> & { readonly round: number },
   target: Target,
   pin: Pin,
   note: (line: string) => void,
 ): Promise<Sample | null> {
   const url = target.urls[DESCRIPTIONS[workload].port];
-  const task: Task = { workload, url, seconds, rate: tool.rate ?? 0, target };
+  const task: Task = { workload, url, seconds, rate: tool.rate ?? 0, target, givenScript };
   const command = commandOf(tool, path, task);
   target.takeLog();
   const before = await target.counted();

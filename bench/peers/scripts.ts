@@ -63,7 +63,7 @@ export function ourPlan(task: Task, connections: number): string {
 }
 
 /** The script with 550 requests runs as its original does: with ten VUs, and with checks that fail. */
-const RECORDED_VUS = 10;
+export const RECORDED_VUS = 10;
 
 export function k6Script(task: Task, connections: number, source: string): string {
   const { workload } = task;

@@ -1,14 +1,15 @@
 // Lists the load generators that are compared, and the command line that gives each the same work.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { installedCommand } from "../installed.ts";
+import { writeArtilleryFile } from "./artillery-file.ts";
 import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
-import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
+import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, RECORDED_VUS, write } from "./scripts.ts";
 import { type Task, type Workload, WORKLOADS } from "./workloads.ts";
 
 /** Every tool uses this many connections, or this many VUs with one connection each. */
@@ -41,7 +42,23 @@ function script(task: Task, name: string, text: string): string {
 }
 
 function k6Arguments(task: Task, source = K6_SOURCES[task.workload]!): string[] {
+  if (task.workload === "script-given") {
+    const variables = ["-e", `BASE=${task.url}`, "-e", `TARGET_HOSTNAME=${new URL(task.url).host}`];
+    return [...variables, "--vus", String(RECORDED_VUS), "--duration", `${task.seconds}s`, task.givenScript!];
+  }
   return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS, source))];
+}
+
+function locustArguments(task: Task): string[] {
+  const file = script(task, "locustfile.py", locustScript(task));
+  const origin = new URL(task.url).origin;
+  return ["-f", file, "--headless", "--only-summary", "-u", C, "-r", C, "-t", `${task.seconds}s`, "-H", origin];
+}
+
+/** Both tools must run in the same Python. */
+function pythonOfLocust(): string {
+  const locust = findTool({ binary: "locust" });
+  return locust === null ? "python3" : join(realpathSync(locust), "..", "python");
 }
 
 const OURS: Tool = {
@@ -50,6 +67,10 @@ const OURS: Tool = {
   workloads: WORKLOADS,
   rate: OPEN_RATE,
   command: (task) => {
+    if (task.workload === "locustfile")
+      return [...installedCommand(), "locust", "--python", pythonOfLocust(), ...locustArguments(task)];
+    if (task.workload === "artillery-file")
+      return [...installedCommand(), "artillery", "run", "--workers", "1", "--quiet", writeArtilleryFile(task)];
     const isScript = task.workload.startsWith("script-");
     const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
     return [...installedCommand(), "run", "--workers", "1", ...source];
@@ -130,7 +151,17 @@ const PEERS: readonly Tool[] = [
   {
     name: "k6",
     binary: "k6",
-    workloads: ["bare", "flow", "json", "open", "script-get", "script-flow", "script-long", "script-failing"],
+    workloads: [
+      "bare",
+      "flow",
+      "json",
+      "open",
+      "script-get",
+      "script-flow",
+      "script-long",
+      "script-failing",
+      "script-given",
+    ],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
     versionArgs: ["version"],
@@ -145,22 +176,24 @@ const PEERS: readonly Tool[] = [
   {
     name: "locust",
     binary: "locust",
-    workloads: ["bare", "open"],
+    workloads: ["bare", "open", "locustfile"],
     rate: 0,
     without: { open: "closed loop" },
-    command: (task) => {
-      const file = script(task, "locustfile.py", locustScript(task));
-      const origin = new URL(task.url).origin;
-      return ["-f", file, "--headless", "--only-summary", "-u", C, "-r", C, "-t", `${task.seconds}s`, "-H", origin];
-    },
+    command: locustArguments,
     versionArgs: ["--version"],
   },
   {
     name: "artillery",
     binary: "artillery",
-    workloads: ["bare", "open"],
+    workloads: ["bare", "open", "artillery-file"],
     rate: 400,
-    command: (task) => ["run", "--quiet", script(task, "artillery.yaml", artilleryScript(task, CONNECTIONS))],
+    command: (task) => [
+      "run",
+      "--quiet",
+      task.workload === "artillery-file"
+        ? writeArtilleryFile(task)
+        : script(task, "artillery.yaml", artilleryScript(task, CONNECTIONS)),
+    ],
     env: () => ({ ARTILLERY_DISABLE_TELEMETRY: "true" }),
     versionArgs: ["--version"],
   },

@@ -13,6 +13,9 @@ export const WORKLOADS = [
   "script-flow",
   "script-long",
   "script-failing",
+  "script-given",
+  "locustfile",
+  "artillery-file",
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 
@@ -21,13 +24,15 @@ interface Description {
   readonly port: keyof Urls;
   /** A goal is a multiple of a tool's requests per CPU-second. The first tool is the one that `row` compares with. */
   readonly goals: Readonly<Record<string, number>>;
+  /** The workload runs this many times as long as the others. */
+  readonly timeFactor?: number;
 }
 
 export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   bare: {
     title: "Bare GET",
     port: "plain",
-    goals: { wrk: 0.95, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },
+    goals: { wrk: 0.9, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },
   },
   tls: { title: "Bare GET over TLS", port: "tls", goals: { wrk: 0.85 } },
   flow: { title: "Three steps with a capture, a JSON body and checks", port: "plain", goals: { k6: 8, wrk: 0.6 } },
@@ -38,14 +43,23 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
     goals: { oha: 1.2, wrk: 0.6, autocannon: 1.2, k6: 5, locust: 7, artillery: 30 },
   },
   h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
-  "script-get": { title: "A k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
-  "script-flow": { title: "A k6 script with three steps", port: "plain", goals: { k6: 8 } },
+  "script-get": { title: "Our k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
+  "script-flow": { title: "Our k6 script with three steps", port: "plain", goals: { k6: 8 } },
   "script-long": {
     title: "Our imitation of a stranger's k6 script with 550 requests",
     port: "plain",
     goals: { k6: 10 },
+    timeFactor: 2,
   },
-  "script-failing": { title: "The same while the target responds with 503", port: "failing", goals: { k6: 8 } },
+  "script-failing": {
+    title: "The same while the target responds with 503",
+    port: "failing",
+    goals: { k6: 8 },
+    timeFactor: 2,
+  },
+  "script-given": { title: "The script of --script", port: "plain", goals: { k6: 8 }, timeFactor: 2 },
+  locustfile: { title: "Our locustfile with FastHttpUser", port: "plain", goals: { locust: 0.9 } },
+  "artillery-file": { title: "Our Artillery file with a processor", port: "plain", goals: { artillery: 5 } },
 };
 
 /** This is the work of one measurement. */
@@ -57,4 +71,6 @@ export interface Task {
   /** The open-loop workload asks for this many requests per second. */
   readonly rate: number;
   readonly target: Target;
+  /** The path of the script that `--script` names. */
+  readonly givenScript?: string | undefined;
 }
