@@ -36,8 +36,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   think       Show the times that are reported for 10,000 VUs that think for a second between requests.
   growth      Compare the cost at the usual size and at ten times as many VUs, steps, series, bytes and seconds.
               --only vus,steps,series,size,duration
-  memory [h1|h2|script]  Measure how resident memory grows at a constant rate.
-              --rate 20000  --seconds 600
+  memory [h1|h2|script|locust]  Measure how resident memory grows at a constant rate, for all four side by side.
+              --rate 20000  --seconds 1500
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
@@ -86,7 +86,7 @@ else if (what === "baseline" && file !== undefined) await runBaseline(file, valu
 else if (what === "scripts") process.exitCode = (await runScripts(values.only)) ? 0 : 1;
 else if (what === "journeys") process.exitCode = (await runJourneys(values)) ? 0 : 1;
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;
-else if (what === "memory") process.exitCode = (await runMemory(file ?? "h1", values)) ? 0 : 1;
+else if (what === "memory") process.exitCode = (await runMemory(file ?? "all", values)) ? 0 : 1;
 else if (what === "think") await runThink();
 else if (what === "growth") process.exitCode = (await runGrowth(values.only)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
