@@ -31,6 +31,8 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--permission",
       "--no-warnings",
       "--allow-worker",
+      // The main thread gets the young generation of a load thread (threads/spawn.ts). V8 would let it grow to 64 MB.
+      "--max-semi-space-size=4",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
       ...cache.map((path) => `--allow-fs-write=${path}`),
