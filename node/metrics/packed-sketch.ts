@@ -1,48 +1,55 @@
-// Shrinks the sketches that are kept for a whole run, which are those of its time series. A plain sketch takes at least
-// 16 bytes for each bucket, and a packed one takes about one.
+// Shrinks the sketches that are kept or passed on unread: those of a run's time series, and those of its requests. A
+// plain sketch takes at least 16 bytes for each bucket, and a packed one takes about one.
 
+import { BucketReader, BucketWriter } from "./packed-buckets.ts";
 import type { Point } from "./results.ts";
-import type { SketchData } from "./sketch.ts";
+import { EMPTY_SKETCH, type SketchData } from "./sketch.ts";
 
 const TEXT = Symbol("packed buckets");
-/** In the text, this number comes before the distance to the next bucket. Any other number is a count plus one. */
-const GAP = 0;
-/** Numbers are written as varints, so each character carries seven bits. */
-const BASE = 128;
 
 interface Packed extends SketchData {
   readonly [TEXT]: string;
 }
 
-interface Buckets extends Pick<SketchData, "index" | "count"> {
-  readonly text: string;
-}
+type Buckets = Pick<SketchData, "index" | "count">;
 
-/** The last two unpacked sketches are kept, because a merge reads the buckets of two sketches in turn. */
-let newer: Buckets = { text: "", index: [], count: [] };
+/** The last two unpacked sketches are kept, because callers read `index` and `count` in turn, often of two sketches. */
+let newer = { text: "", buckets: EMPTY_SKETCH as Buckets };
 let older = newer;
 
 /** The getters are own enumerable properties, so that copying, comparing and posting a packed sketch see plain lists. */
-const GETTERS: PropertyDescriptorMap = {
-  index: {
-    enumerable: true,
-    get(this: Packed) {
-      return bucketsOf(this[TEXT]).index;
-    },
+const INDEX: PropertyDescriptor = {
+  enumerable: true,
+  get(this: Packed) {
+    return bucketsOf(this[TEXT]).index;
   },
-  count: {
-    enumerable: true,
-    get(this: Packed) {
-      return bucketsOf(this[TEXT]).count;
-    },
+};
+const COUNT: PropertyDescriptor = {
+  enumerable: true,
+  get(this: Packed) {
+    return bucketsOf(this[TEXT]).count;
   },
 };
 
-/** Returns an equal sketch that unpacks its buckets whenever they are read. */
+const writer = new BucketWriter();
+
+/** Returns a sketch of durations that unpacks its buckets whenever they are read. */
+export function packedSketch(text: string, sum: number, min: number, max: number): SketchData {
+  if (text === "") return EMPTY_SKETCH;
+  const sketch = {} as { -readonly [K in keyof SketchData]: SketchData[K] };
+  Object.defineProperty(sketch, "index", INDEX);
+  Object.defineProperty(sketch, "count", COUNT);
+  Object.defineProperty(sketch, TEXT, { value: text });
+  sketch.sum = sum;
+  sketch.min = min;
+  sketch.max = max;
+  return sketch;
+}
+
+/** Returns an equal sketch that is packed. */
 export function packed(sketch: SketchData): SketchData {
   if (TEXT in sketch || sketch.index.length === 0) return sketch;
-  const buckets = Object.defineProperties({}, { ...GETTERS, [TEXT]: { value: textOf(sketch) } }) as Packed;
-  return Object.assign(buckets, { sum: sketch.sum, min: sketch.min, max: sketch.max });
+  return packedSketch(textOf(sketch), sketch.sum, sketch.min, sketch.max);
 }
 
 /** Returns an equal point whose sketch is packed. */
@@ -51,47 +58,38 @@ export function packedPoint<P extends Point>(point: P): P {
   return duration === point.duration ? point : { ...point, duration };
 }
 
-function textOf({ index, count }: SketchData): string {
-  const codes: number[] = [];
-  const write = (number: number): void => {
-    let rest = number;
-    for (; rest >= BASE; rest = Math.floor(rest / BASE)) codes.push(BASE + (rest % BASE));
-    codes.push(rest);
-  };
-  index.forEach((bucket, i) => {
-    const gap = bucket - (index[i - 1] ?? -1);
-    if (gap !== 1) [GAP, gap].forEach(write);
-    write(count[i]! + 1);
-  });
-  return String.fromCharCode(...codes);
+/** Returns the packed buckets of a sketch, or undefined if it is a plain one. */
+export function packedTextOf(sketch: SketchData): string | undefined {
+  return (sketch as Partial<Packed>)[TEXT];
+}
+
+/** Returns the packed buckets of any sketch. `first` is its lowest possible bucket, which is 0 for durations. */
+export function textOf(sketch: SketchData, first = 0): string {
+  const text = packedTextOf(sketch);
+  if (text !== undefined && first === 0) return text;
+  const { index, count } = sketch;
+  writer.begin(first, index.length);
+  for (let i = 0; i < index.length; i++) writer.add(index[i]!, count[i]!);
+  return writer.text();
 }
 
 function bucketsOf(text: string): Buckets {
-  if (text === newer.text) return newer;
-  if (text === older.text) return older;
+  if (text === newer.text) return newer.buckets;
+  if (text === older.text) return older.buckets;
   older = newer;
-  return (newer = unpack(text));
+  newer = { text, buckets: unpack(text) };
+  return newer.buckets;
 }
 
-function unpack(text: string): Buckets {
-  const index: number[] = [];
-  const count: number[] = [];
-  let at = 0;
-  const read = (): number => {
-    let number = 0;
-    for (let weight = 1; ; weight *= BASE) {
-      const code = text.charCodeAt(at++);
-      number += (code % BASE) * weight;
-      if (code < BASE) return number;
-    }
-  };
-  for (let bucket = 0; at < text.length;) {
-    const number = read();
-    if (number === GAP) bucket += read() - 1;
-    else {
-      index.push(bucket++);
-      count.push(number - 1);
-    }
+export function unpack(text: string, first = 0): Buckets {
+  // A bucket takes at least one byte. Lists that need not grow spare garbage.
+  const index = new Array<number>(text.length);
+  const count = new Array<number>(text.length);
+  let length = 0;
+  for (const reader = new BucketReader(text, first); reader.next(); length++) {
+    index[length] = reader.bucket;
+    count[length] = reader.count;
   }
-  return { text, index, count };
+  index.length = count.length = length;
+  return { index, count };
 }

@@ -6,7 +6,8 @@
 
 /**
  * A sparse latency sketch in milliseconds, with exponential buckets of schema 6. `index` is ascending,
- * and `count[i]` observations fell into bucket `index[i]`.
+ * and `count[i]` observations fell into bucket `index[i]`. Both lists may be getters (packed-sketch.ts), so a loop should
+ * fetch them only once.
  */
 export interface SketchData {
   readonly index: readonly number[];
@@ -142,35 +143,37 @@ export class Sketch {
 }
 
 /** Returns the number of observations in a sketch. */
-export function sketchCount(data: SketchData): number {
-  let count = 0;
-  for (let i = 0; i < data.count.length; i++) count += data.count[i]!;
-  return count;
+export function sketchCount({ count }: SketchData): number {
+  let total = 0;
+  for (let i = 0; i < count.length; i++) total += count[i]!;
+  return total;
 }
 
 /** Merges two sketches. The result is exact and does not depend on the order in which sketches are merged. */
 export function mergeSketch(a: SketchData, b: SketchData): SketchData {
   if (a.index.length === 0) return b;
   if (b.index.length === 0) return a;
-  const maxLength = a.index.length + b.index.length;
+  const { index: aIndex, count: aCount } = a;
+  const { index: bIndex, count: bCount } = b;
+  const maxLength = aIndex.length + bIndex.length;
   const index = new Array<number>(maxLength);
   const count = new Array<number>(maxLength);
   let n = 0;
   let i = 0;
   let j = 0;
-  while (i < a.index.length && j < b.index.length) {
-    const left = a.index[i]!;
-    const right = b.index[j]!;
+  while (i < aIndex.length && j < bIndex.length) {
+    const left = aIndex[i]!;
+    const right = bIndex[j]!;
     index[n] = left < right ? left : right;
-    count[n++] = (left <= right ? a.count[i++]! : 0) + (right <= left ? b.count[j++]! : 0);
+    count[n++] = (left <= right ? aCount[i++]! : 0) + (right <= left ? bCount[j++]! : 0);
   }
-  for (; i < a.index.length; i++) {
-    index[n] = a.index[i]!;
-    count[n++] = a.count[i]!;
+  for (; i < aIndex.length; i++) {
+    index[n] = aIndex[i]!;
+    count[n++] = aCount[i]!;
   }
-  for (; j < b.index.length; j++) {
-    index[n] = b.index[j]!;
-    count[n++] = b.count[j]!;
+  for (; j < bIndex.length; j++) {
+    index[n] = bIndex[j]!;
+    count[n++] = bCount[j]!;
   }
   index.length = n;
   count.length = n;
@@ -184,14 +187,16 @@ export function mergeSketch(a: SketchData, b: SketchData): SketchData {
 export function differenceOf(later: SketchData, earlier: SketchData): SketchData {
   const index: number[] = [];
   const count: number[] = [];
+  const { index: laterIndex, count: laterCount } = later;
+  const { index: earlierIndex, count: earlierCount } = earlier;
   let j = 0;
-  for (let i = 0; i < later.index.length; i++) {
-    const bucket = later.index[i]!;
-    while (j < earlier.index.length && earlier.index[j]! < bucket) j++;
-    const before = j < earlier.index.length && earlier.index[j] === bucket ? earlier.count[j]! : 0;
-    if (later.count[i]! <= before) continue;
+  for (let i = 0; i < laterIndex.length; i++) {
+    const bucket = laterIndex[i]!;
+    while (j < earlierIndex.length && earlierIndex[j]! < bucket) j++;
+    const before = j < earlierIndex.length && earlierIndex[j] === bucket ? earlierCount[j]! : 0;
+    if (laterCount[i]! <= before) continue;
     index.push(bucket);
-    count.push(later.count[i]! - before);
+    count.push(laterCount[i]! - before);
   }
   if (index.length === 0) return EMPTY_SKETCH;
   const min = Math.max(later.min, lowerBound(index[0]!));
@@ -219,16 +224,20 @@ export function positionOfQuantile(data: SketchData, q: number, total = sketchCo
   const rank = Math.max(1, Math.ceil(q * total * (1 - 1e-12)));
   let seen = 0;
   if (rank >= total) return -1;
+  const { count } = data;
   let position = 0;
-  while ((seen += data.count[position]!) < rank) position++;
+  while ((seen += count[position]!) < rank) position++;
   return position;
 }
 
 export function isSameSketch(a: SketchData, b: SketchData): boolean {
   if (a === b) return true;
-  if (a.sum !== b.sum || a.min !== b.min || a.max !== b.max || a.index.length !== b.index.length) return false;
-  for (let i = 0; i < a.index.length; i++) if (a.index[i] !== b.index[i] || a.count[i] !== b.count[i]) return false;
-  return true;
+  if (a.sum !== b.sum || a.min !== b.min || a.max !== b.max) return false;
+  return isSameList(a.index, b.index) && isSameList(a.count, b.count);
+}
+
+function isSameList(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((number, i) => number === b[i]);
 }
 
 /** Returns the value with the same relative distance to both bounds of a bucket (DDSketch, Masson et al. 2019). */

@@ -1,5 +1,7 @@
 // Converts a list of series to and from its wire form, in which every text stands once, in a table.
 
+import { BucketReader } from "../metrics/packed-buckets.ts";
+import { packedSketch, textOf, unpack } from "../metrics/packed-sketch.ts";
 import { type ExactSum, finite, parseExact } from "../metrics/series/exact-sum.ts";
 import { sortSeries } from "../metrics/series/merge.ts";
 import {
@@ -13,7 +15,6 @@ import {
 } from "../metrics/series/series.ts";
 import { MAX_TREND_BUCKET } from "../metrics/series/trend.ts";
 import { BUCKETS, EMPTY_SKETCH, isSameSketch, onGrid, type SketchData } from "../metrics/sketch.ts";
-import { packBuckets, unpackBuckets } from "./buckets.ts";
 import {
   bytes,
   count,
@@ -80,8 +81,8 @@ function valueToWire(value: SeriesValue, intern: Intern): Loose {
 }
 
 function sketchToWire(sketch: SketchData, first: number): Loose {
-  if (sketch.index.length === 0) return {};
-  const buckets = packBuckets(sketch, first);
+  const buckets = Buffer.from(textOf(sketch, first), "latin1");
+  if (buckets.length === 0) return {};
   return { buckets, sum: finite(sketch.sum), min: finite(sketch.min), max: finite(sketch.max) };
 }
 
@@ -185,13 +186,24 @@ function real(wire: Loose, field: string): number {
 
 function trendFromWire(wire: Loose | null): SketchData {
   if (wire === null || bytes(wire, "buckets").length === 0) return EMPTY_SKETCH;
-  const { index, count: times } = unpackBuckets(bytes(wire, "buckets"), -MAX_TREND_BUCKET, MAX_TREND_BUCKET);
+  const { index, count: times } = unpack(bucketsFromWire(wire, -MAX_TREND_BUCKET, MAX_TREND_BUCKET), -MAX_TREND_BUCKET);
   return { index, count: times, sum: real(wire, "sum"), min: real(wire, "min"), max: real(wire, "max") };
 }
 
 function latenciesFromWire(wire: Loose | null): SketchData {
   if (wire === null || bytes(wire, "buckets").length === 0) return EMPTY_SKETCH;
-  const { index, count: times } = unpackBuckets(bytes(wire, "buckets"), 0, BUCKETS - 1);
   const ms = (field: string): number => finite(number(wire, field, 0, MAX_SUM_MS));
-  return { index, count: times, sum: onGrid(ms("sum")), min: ms("min"), max: ms("max") };
+  return packedSketch(bucketsFromWire(wire, 0, BUCKETS - 1), onGrid(ms("sum")), ms("min"), ms("max"));
+}
+
+/** Returns the packed buckets of a sketch, and throws unless all of them lie between `first` and `last` inclusive. */
+function bucketsFromWire(wire: Loose, first: number, last: number): string {
+  const { buffer, byteOffset, byteLength } = bytes(wire, "buckets");
+  const packed = Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
+  for (const reader = new BucketReader(packed, first); reader.next();) {
+    if (reader.bucket + reader.count === Infinity) throw invalid("a sketch has a number that does not end");
+    if (reader.bucket > last || reader.count > Number.MAX_SAFE_INTEGER)
+      throw invalid("a sketch has impossible buckets");
+  }
+  return packed;
 }

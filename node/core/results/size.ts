@@ -1,6 +1,7 @@
 // Estimates how many bytes results take on the wire, so that they can be paced and sliced without being encoded. The
 // estimates are a little too high.
 
+import { packedTextOf } from "../../metrics/packed-sketch.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { Series, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
@@ -61,7 +62,10 @@ function textBytes(text: string, table: Set<string>): number {
 }
 
 /** Returns the size of a series' sketch, which spends no byte on the distance between adjacent buckets. */
-function packedBytes({ index, count }: SketchData): number {
+function packedBytes(sketch: SketchData): number {
+  const text = packedTextOf(sketch);
+  if (text !== undefined) return SKETCH_BYTES + text.length;
+  const { index, count } = sketch;
   let bytes = SKETCH_BYTES;
   for (let i = 0; i < index.length; i++) {
     bytes += count[i]! < 64 ? 1 : varintBytes(2 * count[i]!);

@@ -136,12 +136,14 @@ export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
   return Object.fromEntries(
     namesOf(protocols.keys(), new Map(recorded).keys()).map((name) => {
       const series = byName.get(name) ?? [];
+      const duration = trendOf(sketchOf(series, "duration"));
+      const wasNeverLate = series.every((one) => one.latency === one.duration);
       const row = {
         protocol: protocols.get(name) ?? (tagOf(series[0]!, "protocol") || "http"),
         requests: countOf(series, "count"),
         failed: countOf(series, "failed"),
-        duration: trendOf(sketchOf(series, "duration")),
-        latency: trendOf(sketchOf(series, "latency")),
+        duration,
+        latency: wasNeverLate ? { ...duration } : trendOf(sketchOf(series, "latency")),
         waiting: trendOf(sketchOf(series, "waiting")),
       };
       return [name, row];

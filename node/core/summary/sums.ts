@@ -1,6 +1,8 @@
 // Adds up numbers and sketches, in time that is linear in their size.
 
-import { EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
+import { BucketReader } from "../../metrics/packed-buckets.ts";
+import { packedTextOf } from "../../metrics/packed-sketch.ts";
+import { BUCKETS, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 
 /** Up to this many sketches are merged in pairs, which is faster than counting in an array of all buckets. */
 const MAX_PAIRWISE = 8;
@@ -29,15 +31,29 @@ class SketchSum {
   #first = 0;
   readonly #stats = { sum: 0, min: Infinity, max: -Infinity };
 
-  add({ index, count, sum: total, min, max }: SketchData): void {
-    if (index.length === 0) return;
+  add(sketch: SketchData): void {
+    const text = packedTextOf(sketch);
+    if (text !== undefined) this.#addPacked(text);
+    else if (sketch.index.length > 0) this.#addPlain(sketch);
+    else return;
+    this.#stats.sum += sketch.sum;
+    this.#stats.min = Math.min(this.#stats.min, sketch.min);
+    this.#stats.max = Math.max(this.#stats.max, sketch.max);
+  }
+
+  #addPlain({ index, count }: SketchData): void {
     this.#cover(index[0]!, index[index.length - 1]!);
     const counts = this.#counts;
     const first = this.#first;
     for (let i = 0; i < index.length; i++) counts[index[i]! - first]! += count[i]!;
-    this.#stats.sum += total;
-    this.#stats.min = Math.min(this.#stats.min, min);
-    this.#stats.max = Math.max(this.#stats.max, max);
+  }
+
+  /** Unpacking the sketch would make two lists only to throw them away. */
+  #addPacked(text: string): void {
+    this.#cover(0, BUCKETS - 1);
+    const counts = this.#counts;
+    const first = this.#first;
+    for (const reader = new BucketReader(text, 0); reader.next();) counts[reader.bucket - first]! += reader.count;
   }
 
   /** Grows the array by at least its length on both sides, so that it is copied only a few times. */

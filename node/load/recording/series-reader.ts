@@ -1,6 +1,13 @@
 // Keeps the sum of the series of an agent's load threads, and reads again only those that have changed.
 
-import { compareSeries, foldedKey, isEvictable, mergeSeries } from "../../metrics/series/merge.ts";
+import {
+  compareSeries,
+  foldedKey,
+  isEvictable,
+  mergeFitting,
+  mergeSeries,
+  sortSeries,
+} from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 import { parseKey, spellKey, type TypedKey } from "./series-key.ts";
@@ -70,6 +77,11 @@ export class SeriesReader {
     return this.#all.read();
   }
 
+  /** Returns the same as `all`, but may leave out what was recorded after the last call of `all` or `bounded`. */
+  allAsLastRead(): Series[] {
+    return this.#all.read();
+  }
+
   /**
    * Returns the series, sorted and within the budgets. The last read of a run does not trust versions, because some
    * processors may show a version before the count that it announces.
@@ -77,8 +89,10 @@ export class SeriesReader {
   bounded(isLast: boolean): Series[] {
     this.#scan(isLast);
     const mayOverflow = this.#kept.hasGrown;
-    const series = mergeSeries(this.#kept.read(), Array.from(this.#overflows.values(), seriesOf));
-    if (mayOverflow) this.#evictAllBut(new Set(series));
+    const [kept, overflows] = [this.#kept.read(), Array.from(this.#overflows.values(), seriesOf)];
+    if (!mayOverflow) return mergeFitting(kept, sortSeries(overflows));
+    const series = mergeSeries(kept, overflows);
+    this.#evictAllBut(new Set(series));
     return series;
   }
 

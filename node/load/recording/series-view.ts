@@ -1,10 +1,11 @@
 // Reads the values of series from the memory of load threads, which may be writing at the same time.
 
+import { BucketWriter } from "../../metrics/packed-buckets.ts";
+import { packedSketch } from "../../metrics/packed-sketch.ts";
 import { finite } from "../../metrics/series/exact-sum.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Requests, SeriesType, SeriesValue } from "../../metrics/series/series.ts";
-import { trendSketch } from "../../metrics/series/trend.ts";
-import { EMPTY_SKETCH, isSameSketch, onGrid, type SketchData } from "../../metrics/sketch.ts";
+import { BUCKETS, EMPTY_SKETCH, onGrid, type SketchData } from "../../metrics/sketch.ts";
 import * as layout from "./series-layout.ts";
 
 const { MAX, MIN, PAGE_BUCKETS, PAGE_FIELDS, PAGES, PAGES_PER_SKETCH, SUM, VALUE } = layout;
@@ -80,29 +81,37 @@ function readOne(type: Exclude<SeriesType, "requests">, { view, slot }: Source):
       return { type, count: field(VALUE), sample: view.text(2 * slot + layout.SAMPLE) };
     case "trend": {
       const buckets = trendBuckets(view, slot);
-      return { type, sketch: trendSketch(buckets, field(VALUE + SUM), field(VALUE + MIN), field(VALUE + MAX)) };
+      if (buckets.index.length === 0) return { type, sketch: EMPTY_SKETCH };
+      return {
+        type,
+        sketch: { ...buckets, sum: field(VALUE + SUM), min: field(VALUE + MIN), max: field(VALUE + MAX) },
+      };
     }
   }
 }
 
-function trendBuckets(view: SeriesView, slot: number): [number, number][] {
-  const buckets: [number, number][] = [];
+/** The pages of a trend are linked in ascending order. */
+function trendBuckets(view: SeriesView, slot: number): Pick<SketchData, "index" | "count"> {
+  const index: number[] = [];
+  const count: number[] = [];
   const follow = (at: number): number => view.follow(2 * at, layout.ENTRY_PAGE + PAGE_FIELDS);
   for (let entry = follow(slot + VALUE + PAGES); entry !== 0; entry = follow(entry + layout.ENTRY_NEXT)) {
     const first = view.numbers[entry + layout.ENTRY_NUMBER]! * PAGE_BUCKETS;
     for (let i = 0; i < PAGE_BUCKETS; i++) {
-      const count = view.words[2 * (entry + layout.ENTRY_PAGE) + i]!;
-      if (count > 0) buckets.push([first + i, count]);
+      const times = view.words[2 * (entry + layout.ENTRY_PAGE) + i]!;
+      if (times === 0) continue;
+      index.push(first + i);
+      count.push(times);
     }
   }
-  return buckets;
+  return { index, count };
 }
 
 /** The sketches are read first, so that they never hold more requests than the count. */
 function readRequests(sources: readonly Source[]): Requests {
   const waiting = readSketch(sources, layout.WAITING);
-  const latency = readSketch(sources, layout.LATENCY);
   const duration = readSketch(sources, layout.DURATION);
+  const latency = sources.every(isLatencyDuration) ? duration : readSketch(sources, layout.LATENCY);
   const sum = (field: number): number => {
     let total = 0;
     for (const { view, slot } of sources) total += view.numbers[slot + field]!;
@@ -115,55 +124,69 @@ function readRequests(sources: readonly Source[]): Requests {
     bytesSent: sum(layout.SENT),
     bytesReceived: sum(layout.RECEIVED),
     duration,
-    latency: isSameSketch(latency, duration) ? duration : latency,
+    latency,
     waiting,
   };
 }
 
-/** The threads' buckets are added up here, which is much cheaper than building a sketch for each and merging those. */
-const sums = new Float64Array(PAGES_PER_SKETCH * PAGE_BUCKETS);
-/** Slices of these arrays have no holes, unlike `new Array(n)`, so V8 sends them to another process much faster. */
-const indices = Array.from(sums, () => 0);
-const counts = indices.slice();
-const isPageUsed = new Uint8Array(PAGES_PER_SKETCH);
+/** Only the first request of an iteration can start late, so most records hold the same sketch twice. */
+function isLatencyDuration({ view, slot }: Source): boolean {
+  const [left, right] = [slot + layout.LATENCY, slot + layout.DURATION];
+  for (const field of [SUM, MIN, MAX]) if (view.numbers[left + field] !== view.numbers[right + field]) return false;
+  for (let page = 0; page < PAGES_PER_SKETCH; page++) {
+    const from = pageOf(view, left, page);
+    const other = pageOf(view, right, page);
+    if (from === other) continue;
+    if (from === 0 || other === 0) return false;
+    const { words } = view;
+    for (let i = 0; i < PAGE_BUCKETS; i++) if (words[from + i] !== words[other + i]) return false;
+  }
+  return true;
+}
 
-/** Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. */
+/** Returns the index of the first word of a page of the sketch at a position, or 0 if it has not been written. */
+function pageOf(view: SeriesView, at: number, page: number): number {
+  return 2 * view.follow(2 * (at + PAGES) + page, PAGE_FIELDS);
+}
+
+const writer = new BucketWriter();
+/** The counts of one page are added up here if the series has several records. */
+const sums = new Float64Array(PAGE_BUCKETS);
+
+/**
+ * Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. The sum
+ * is packed, because most are replaced a second later without having been read.
+ */
 export function readSketch(sources: readonly Source[], field: number): SketchData {
+  writer.begin(0, BUCKETS);
+  for (let page = 0; page < PAGES_PER_SKETCH; page++) writePage(sources, field, page);
   let sum = 0;
   let min = Number.POSITIVE_INFINITY;
   let max = 0;
   for (const { view, slot } of sources) {
-    const at = slot + field;
-    for (let page = 0; page < PAGES_PER_SKETCH; page++) {
-      const from = 2 * view.follow(2 * (at + PAGES) + page, PAGE_FIELDS);
-      if (from !== 0) addPage(view.words, from, page);
-    }
-    sum += onGrid(view.numbers[at + SUM]!);
-    min = Math.min(min, view.numbers[at + MIN]!);
-    max = Math.max(max, view.numbers[at + MAX]!);
+    sum += onGrid(view.numbers[slot + field + SUM]!);
+    min = Math.min(min, view.numbers[slot + field + MIN]!);
+    max = Math.max(max, view.numbers[slot + field + MAX]!);
   }
-  const { index, count } = takeSums();
-  return index.length === 0 ? EMPTY_SKETCH : { index, count, sum, min: Math.min(min, max), max };
+  return packedSketch(writer.text(), sum, Math.min(min, max), max);
 }
 
-function addPage(words: Uint32Array, from: number, page: number): void {
-  const first = page * PAGE_BUCKETS;
-  for (let i = 0; i < PAGE_BUCKETS; i++) sums[first + i]! += words[from + i]!;
-  isPageUsed[page] = 1;
+function writePage(sources: readonly Source[], field: number, page: number): void {
+  let isSummed = false;
+  for (const { view, slot } of sources) {
+    const from = pageOf(view, slot + field, page);
+    if (from === 0) continue;
+    const { words } = view;
+    if (sources.length === 1) return writeCounts(page, words, from);
+    for (let i = 0; i < PAGE_BUCKETS; i++) sums[i] = (isSummed ? sums[i]! : 0) + words[from + i]!;
+    isSummed = true;
+  }
+  if (isSummed) writeCounts(page, sums, 0);
 }
 
-/** Returns the buckets that are not empty, and clears them. Lists of the right size spare the garbage of growing ones. */
-function takeSums(): Pick<SketchData, "index" | "count"> {
-  let length = 0;
-  for (let page = 0; page < PAGES_PER_SKETCH; page++) {
-    if (isPageUsed[page] === 0) continue;
-    isPageUsed[page] = 0;
-    for (let bucket = page * PAGE_BUCKETS; bucket < (page + 1) * PAGE_BUCKETS; bucket++) {
-      if (sums[bucket] === 0) continue;
-      indices[length] = bucket;
-      counts[length++] = sums[bucket]!;
-      sums[bucket] = 0;
-    }
+function writeCounts(page: number, counts: Uint32Array | Float64Array, from: number): void {
+  for (let i = 0; i < PAGE_BUCKETS; i++) {
+    const count = counts[from + i]!;
+    if (count !== 0) writer.add(page * PAGE_BUCKETS + i, count);
   }
-  return { index: indices.slice(0, length), count: counts.slice(0, length) };
 }

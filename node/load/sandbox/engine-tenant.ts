@@ -1,15 +1,15 @@
 // Runs the load and the phases of one script inside its sandbox, as the agent's messages say.
 
 import type { Interval, Snapshot } from "../../metrics/results.ts";
-import type { Series } from "../../metrics/series/series.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
-import { ListSender } from "./list-changes.ts";
+import { changesFrom, ListSender } from "./list-changes.ts";
 import type { EngineSettings, ScriptOfRun, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
+import { SeriesSender } from "./series-changes.ts";
 
 export class EngineTenant implements Tenant {
   readonly #settings: EngineSettings;
@@ -17,9 +17,8 @@ export class EngineTenant implements Tenant {
   readonly #clock: SharedClock;
   readonly #engine: ThreadEngine;
   readonly #phases = new Map<number, AbortController>();
-  readonly #reported = new ListSender<Series>();
   readonly #recent = new ListSender<Interval>();
-  readonly #all = new ListSender<Series>();
+  readonly #all = new SeriesSender();
   /** The final snapshot, which waits for the final measurements. */
   #last: Snapshot | null = null;
 
@@ -115,7 +114,7 @@ export class EngineTenant implements Tenant {
     this.#host.send({
       kind: "report",
       snapshot: { ...snapshot, totals },
-      reported: this.#reported.changesOf(series),
+      reported: changesFrom(measured.series, series),
       recent: this.#recent.changesOf(recent),
       measured: { totals: measured.totals, threads: measured.threads },
       all: this.#all.changesOf(measured.series),

@@ -1,17 +1,23 @@
 // Sends a list to another process again and again, at a cost that depends only on the entries that have changed. The
-// receiver's unchanged entries stay the same objects, which the replication of series relies on.
+// receiver's unchanged entries stay the same objects.
 
 /** A number stands for the entry at that position of the previous list. */
 export type ListChanges<T extends object> = readonly (T | number)[];
 
 export class ListSender<T extends object> {
-  #positions = new Map<T, number>();
+  #previous: readonly T[] = [];
 
   changesOf(list: readonly T[]): ListChanges<T> {
-    const changes = list.map((entry) => this.#positions.get(entry) ?? entry);
-    this.#positions = new Map(list.map((entry, position) => [entry, position]));
+    const changes = changesFrom(this.#previous, list);
+    this.#previous = list;
     return changes;
   }
+}
+
+export function changesFrom<T extends object>(previous: readonly T[], list: readonly T[]): ListChanges<T> {
+  const positions = new Map<T, number>();
+  previous.forEach((entry, position) => positions.set(entry, position));
+  return list.map((entry) => positions.get(entry) ?? entry);
 }
 
 export function applyChanges<T extends object>(previous: readonly T[], changes: ListChanges<T>): T[] {

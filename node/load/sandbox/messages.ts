@@ -10,6 +10,7 @@ import type { OpenCounts } from "../base/open-count.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { ListChanges } from "./list-changes.ts";
+import type { SeriesChanges } from "./series-changes.ts";
 
 /** The files are sent once, in chunks, before the first message that needs them. */
 export type InputsWithoutFiles = Omit<RunInputs, "files">;
@@ -79,10 +80,11 @@ export interface Usage extends OpenCounts {
 export interface ReportMessage {
   readonly kind: "report";
   readonly snapshot: Snapshot;
-  readonly reported: ListChanges<Series>;
   readonly recent: ListChanges<Interval>;
   readonly measured: Pick<Measured, "totals" | "threads">;
-  readonly all: ListChanges<Series>;
+  readonly all: SeriesChanges;
+  /** These are the series of the snapshot, as changes from the new list of all series. */
+  readonly reported: ListChanges<Series>;
 }
 
 export type FromEngine =

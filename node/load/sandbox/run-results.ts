@@ -10,6 +10,7 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Measured } from "../recording/report.ts";
 import { applyChanges } from "./list-changes.ts";
 import type { ReportMessage } from "./messages.ts";
+import { applySeriesChanges } from "./series-changes.ts";
 
 /** What one or several sandboxes have reported. The series are kept apart from the totals. */
 interface Results {
@@ -43,12 +44,13 @@ export class RunResults {
     const before = this.#current;
     for (const point of snapshot.points) before.points.set(point.index, packedPoint(point));
     const seconds = applyChanges(before.totals.recent ?? [], recent).map(packedPoint);
+    const series = applySeriesChanges(before.all, all);
     this.#threads = measured.threads;
     this.#current = {
       totals: { ...snapshot.totals, ...nonEmpty({ recent: seconds }) },
-      reported: applyChanges(before.reported, reported),
+      reported: applyChanges(series, reported),
       measured: measured.totals,
-      all: applyChanges(before.all, all),
+      all: series,
       points: before.points,
     };
     const { ranges } = snapshot as WithRanges;

@@ -44,11 +44,12 @@ export function bucketsOf(sketch: SketchData, isTrend: boolean): Buckets {
   const negative = { index: [] as number[], count: [] as number[] };
   // Bucket 0 holds a trend's zeros, and the latencies below one microsecond.
   let zeroCount = 0;
-  sketch.index.forEach((bucket, i) => {
-    if (bucket === 0) return void (zeroCount = sketch.count[i]!);
+  const { index, count } = sketch;
+  index.forEach((bucket, i) => {
+    if (bucket === 0) return void (zeroCount = count[i]!);
     const side = bucket > 0 ? positive : negative;
     side.index.push(Math.abs(bucket) + offset);
-    side.count.push(sketch.count[i]!);
+    side.count.push(count[i]!);
   });
   return {
     positive,

@@ -19,6 +19,7 @@ export function classicHistogram(
   isTrend = false,
 ): { suffix: "_bucket" | "_sum" | "_count"; le: string | null; value: number }[] {
   const count = sketchCount(sketch);
+  const { index, count: counts } = sketch;
   let next = 0;
   let below = 0;
   // A sketch bucket that straddles a bound shifts it by at most 1.1 %. Latencies in it count as above the bound. A
@@ -26,7 +27,7 @@ export function classicHistogram(
   const isBelow = (bucket: number, bound: number): boolean =>
     isTrend ? bucket <= trendBucketOf(bound) : BOUNDS[bucket]! <= bound * 1000;
   const buckets = (isTrend ? TREND_BOUNDS : CLASSIC_BOUNDS).map((bound) => {
-    while (next < sketch.index.length && isBelow(sketch.index[next]!, bound)) below += sketch.count[next++]!;
+    while (next < index.length && isBelow(index[next]!, bound)) below += counts[next++]!;
     return { suffix: "_bucket" as const, le: Number.isInteger(bound) ? `${bound}.0` : String(bound), value: below };
   });
   return [

@@ -65,6 +65,11 @@ export function mergeSeries(a: readonly Series[], b: readonly Series[]): Series[
   return withinBudgets(union(sortSeries(a), sortSeries(b)));
 }
 
+/** Returns the same as `mergeSeries` much faster, if both lists are sorted and no series needs to be evicted. */
+export function mergeFitting(a: readonly Series[], b: readonly Series[]): Series[] {
+  return withBoundedSamples(union(a, b));
+}
+
 /** Sorts a list and sums the series that have the same key and type. It evicts nothing. */
 export function sortSeries(list: readonly Series[]): readonly Series[] {
   if (list.every((series, i) => i === 0 || compareSeries(list[i - 1]!, series) < 0)) return list;

@@ -48,6 +48,25 @@ test("a series of requests has the same sketches as dense ones, over the whole r
   assert.deepEqual(reader.overall(), duration.extract());
 });
 
+test("latencies count as the durations only if every bucket agrees, in every thread", () => {
+  const first = setUp();
+  const second = setUp(first.reader);
+  const record = ({ recorder }, durationMs, latencyMs) => {
+    const slot = recorder.intern(key(), "requests");
+    recorder.timings(slot, durationMs, latencyMs, -1);
+    recorder.request(slot, 0, 0);
+  };
+  for (const thread of [first, second]) for (const ms of [4.25, 7.75]) record(thread, ms, ms);
+  const [{ value: before }] = first.reader.all();
+  assert.equal(before.latency, before.duration);
+  // The sums, the extremes and the pages stay equal.
+  record(second, 5, 6);
+  record(second, 7, 6);
+  const latency = Sketch.create();
+  for (const ms of [4.25, 7.75, 4.25, 7.75, 6, 6]) latency.record(ms);
+  assert.deepEqual(first.reader.all()[0].value.latency, latency.extract());
+});
+
 test("a full thread takes no more memory for new values, even after a crash, but keeps every reserved key", () => {
   const { memory, recorder, reader } = setUp();
   for (let i = 0; i <= MAX_SERIES; i++) recorder.add(recorder.intern(key(free("id", i)), "counter"), 1);
