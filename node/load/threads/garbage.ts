@@ -2,13 +2,18 @@
 // an idle thread would keep the files of every past run alive. It also lets a heap grow to several times its live size,
 // which takes an hour at our rate of garbage, and looks like a leak to somebody who is searching the target for one.
 
-import { setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
 /** Runs that are shorter than this never pay for a collection. A longer time lets more garbage pile up. */
 const INTERVAL_MS = 30_000;
 /** Shrinking a main thread's heap takes at most this share of its time, so a large heap is shrunk less often. */
-const MAX_PAUSED_SHARE = 1 / 500;
+const MAX_PAUSED_SHARE = 1 / 200;
+/**
+ * A larger old generation is left to V8, whose collections are incremental. On a busy machine, our pause could
+ * otherwise come near the second after which load threads stop because their lease was not renewed.
+ */
+const MAX_SHRUNK_BYTES = 48 * 2 ** 20;
 
 let collect: ((options?: object) => void) | undefined;
 
@@ -36,7 +41,9 @@ export function collectGarbage(): void {
 export function shrinkHeapRegularly(): Disposable {
   const shrink = (): void => {
     const startMs = performance.now();
-    collector()({ type: "major", flavor: "last-resort" });
+    const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("new_"));
+    const oldBytes = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
+    if (oldBytes < MAX_SHRUNK_BYTES) collector()({ type: "major", flavor: "last-resort" });
     timer = setTimeout(shrink, Math.max(INTERVAL_MS, (performance.now() - startMs) / MAX_PAUSED_SHARE)).unref();
   };
   let timer = setTimeout(shrink, INTERVAL_MS).unref();

@@ -34,6 +34,16 @@ it("a main thread gives back a young generation that has grown, and its compile 
   assert.ok(isSameTag);
 });
 
+it("a main thread with a large heap is not paused", async () => {
+  const { beforeMB, afterMB } = await outputOf(`
+    garbage.shrinkHeapRegularly();
+    globalThis.live = Array.from({ length: 2_000_000 }, (_, i) => ({ i }));
+    const beforeMB = sizeMB("new_space");
+    mock.timers.tick(30_000);
+    console.log(JSON.stringify({ beforeMB, afterMB: sizeMB("new_space") }));`);
+  assert.ok(beforeMB >= 16 && afterMB >= beforeMB, `${afterMB} of ${beforeMB} MB are left`);
+});
+
 it("a load thread collects old garbage, without a warning", async () => {
   const isCollected = await outputOf(`
     globalThis.registry = new FinalizationRegistry(() => (console.log(true), clearInterval(alive)));
