@@ -66,10 +66,10 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   header(name: string): string | null {
     const values = this.values(name);
-    return values.length === 0 ? null : values.join(", ");
+    return values.length > 1 ? values.join(", ") : (values[0] ?? null);
   }
 
-  abstract values(name: string): string[];
+  abstract values(name: string): readonly string[];
 
   /** Asks the sink whether the request may be written now. If not, this ends the call and returns false. */
   mayBegin(): boolean {

@@ -4,8 +4,7 @@ import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "../../../base/error-details.ts";
 import { HttpCall } from "../call.ts";
-import { trimmed } from "../grammar.ts";
-import { isUsuallyAbsent } from "./head-cache.ts";
+import { headersOf, type SharedHead, valuesOf } from "./head-text.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";
 import type { Message } from "./request.ts";
 
@@ -13,17 +12,6 @@ import type { Message } from "./request.ts";
 const IDEMPOTENT: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
 
 const LINE_END = /\r?\n/;
-/** Matches the break in a folded header value, which stands for a space (RFC 9112, 5.2). */
-const FOLD = /\r?\n[\t ]+/g;
-
-let lastHead = "";
-let lastLowerCased = "";
-
-/** Remembers the last result, because most responses have the same head as the one before. */
-function lowerCased(head: string): string {
-  if (head !== lastHead) lastLowerCased = (lastHead = head).toLowerCase();
-  return lastLowerCased;
-}
 
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
@@ -38,7 +26,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   /** True once the last byte of the request has been handed to the operating system. */
   isWritten = false;
   #head = "";
-  #isPlain = false;
+  #sharedHead: SharedHead | null = null;
 
   constructor(request: PreparedRequest, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
     super(request, sink, deadlines, startMs);
@@ -53,30 +41,14 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.request.keepHeaders !== false;
   }
 
-  override values(name: string): string[] {
-    // It is far cheaper to see that a header is absent than to split the head.
-    if ((this.#isPlain && isUsuallyAbsent(name)) || !lowerCased(this.#head).includes(name)) return [];
-    return this.headers().filter((_, i, all) => i % 2 === 1 && all[i - 1]!.toLowerCase() === name);
+  override values(name: string): readonly string[] {
+    const shared = this.#sharedHead;
+    return shared === null || name === "content-length" ? valuesOf(this.#head, name) : shared.valuesOf(name);
   }
 
   /** Returns the response's header names and values in the order received. */
   headers(): string[] {
-    const head = this.#head.replace(FOLD, " ");
-    const headers: string[] = [];
-    // Each line but the status line and the empty one at the end has a colon.
-    for (
-      let from = head.indexOf("\n") + 1, colon = head.indexOf(":", from);
-      colon >= 0;
-      colon = head.indexOf(":", from)
-    ) {
-      const end = head.indexOf("\n", colon);
-      headers.push(
-        trimmed(head.slice(from, colon)),
-        trimmed(head.slice(colon + 1, head[end - 1] === "\r" ? end - 1 : end)),
-      );
-      from = end + 1;
-    }
-    return headers;
+    return headersOf(this.#head);
   }
 
   statusLine(): string {
@@ -95,7 +67,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     if (this.isSettled) return true;
     this.status = parser.status;
     this.#head = parser.head;
-    this.#isPlain = parser.isPlain;
+    this.#sharedHead = parser.sharedHead;
     return parser.length <= this.maxBodyBytes;
   }
 

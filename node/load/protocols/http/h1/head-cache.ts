@@ -2,6 +2,7 @@
 // only in their `content-length`, and comparing bytes is cheaper than parsing them.
 
 import { isDigit } from "../grammar.ts";
+import { SharedHead } from "./head-text.ts";
 
 /** The parts of a response head that determine message framing and connection reuse. */
 export interface HeadFacts {
@@ -24,13 +25,6 @@ const MAX_CACHED_BYTES = 1024;
 const MAX_MISSES = 32;
 /** A double holds this many digits exactly. A head with a longer length is parsed. */
 const MAX_LENGTH_DIGITS = 15;
-const USUALLY_ABSENT = ["content-encoding", "set-cookie"];
-const HAS_USUALLY_ABSENT = new RegExp(USUALLY_ABSENT.join("|"), "i");
-
-/** Returns true for a header that is looked for in every response, and that a plain head does not have. */
-export function isUsuallyAbsent(name: string): boolean {
-  return USUALLY_ABSENT.includes(name);
-}
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.status = from.status;
@@ -64,18 +58,23 @@ export class HeadCache implements HeadFacts {
   #source: Buffer = this.#bytes;
   #sourceView = this.#view;
   #misses = 0;
-  #text: string | null = null;
-  #isPlain: boolean | null = null;
+  #sharedHead: SharedHead | null = null;
+  /** These describe the `content-length` of the latest hit. The number is -1 if its digits begin with a zero. */
   #isIdentical = false;
+  #hitLength = -1;
 
-  /** The head of the latest hit as Latin-1, or null if its `content-length` differs from the cached one. */
-  get text(): string | null {
-    return this.#isIdentical ? this.#cachedText() : null;
+  get sharedHead(): SharedHead {
+    return (this.#sharedHead ??= new SharedHead(
+      this.#bytes.toString("latin1", 0, this.#length),
+      this.#digitsFrom,
+      this.#digitsTo,
+    ));
   }
 
-  /** True if the cached head has no header for which `isUsuallyAbsent` holds. */
-  get isPlain(): boolean {
-    return (this.#isPlain ??= !HAS_USUALLY_ABSENT.test(this.#cachedText()));
+  /** The head of the latest hit as Latin-1, or null if only its bytes show how its `content-length` is written. */
+  get text(): string | null {
+    if (this.#isIdentical) return this.sharedHead.text;
+    return this.#hitLength < 0 ? null : this.sharedHead.textWith(this.#hitLength);
   }
 
   /**
@@ -97,6 +96,7 @@ export class HeadCache implements HeadFacts {
     this.#misses = 0;
     this.hitParity ^= 1;
     this.#isIdentical = contentLength === this.contentLength && at - from === this.#digitsTo;
+    this.#hitLength = this.#isIdentical || bytes[digitsAt] === 0x30 ? -1 : contentLength;
     copyFacts(this, facts);
     facts.contentLength = contentLength;
     return at - from + this.#length - this.#digitsTo;
@@ -112,13 +112,8 @@ export class HeadCache implements HeadFacts {
     this.#length = bytes.copy(this.#bytes, 0, from, to);
     this.#digitsFrom = this.#digitsTo = digitsAt < 0 ? this.#length : digitsAt - from;
     while (this.#digitsTo < this.#length && isDigit(this.#bytes[this.#digitsTo]!)) this.#digitsTo++;
-    this.#text = null;
-    this.#isPlain = null;
+    this.#sharedHead = null;
     copyFacts(facts, this);
-  }
-
-  #cachedText(): string {
-    return (this.#text ??= this.#bytes.toString("latin1", 0, this.#length));
   }
 
   /** Returns true if the input from `at` on starts with a part of the cached head. */

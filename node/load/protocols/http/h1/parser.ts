@@ -3,6 +3,7 @@
 import { FIRST_SAMPLED_STATUS } from "../response-text.ts";
 import { ChunkParser } from "./chunks.ts";
 import type { HeadCache } from "./head-cache.ts";
+import type { SharedHead } from "./head-text.ts";
 import { type ParseError, HeadParser } from "./head.ts";
 
 /** Receives the parser's output. If a method returns false, parsing stops and the connection cannot be reused. */
@@ -34,8 +35,8 @@ export class ResponseParser {
   saysClose = false;
   /** The raw status line and headers, if they are kept. The value is only valid during `onHead`. */
   head = "";
-  /** True if the head is known to have no header for which `isUsuallyAbsent` holds. */
-  isPlain = false;
+  /** This is set if the head is kept and was found in the cache. */
+  sharedHead: SharedHead | null = null;
   readonly #head: HeadParser;
   readonly #cache: HeadCache;
   readonly #chunks = new ChunkParser();
@@ -138,7 +139,7 @@ export class ResponseParser {
     const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
     const isCached = cache.hitParity !== hitParity;
     if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
-    this.isPlain = isKept && isCached && cache.isPlain;
+    this.sharedHead = isKept && isCached ? cache.sharedHead : null;
     if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { HeadCache } from "../../../../../node/load/protocols/http/h1/head-cache.ts";
+import { valuesOf } from "../../../../../node/load/protocols/http/h1/head-text.ts";
 import { ResponseParser } from "../../../../../node/load/protocols/http/h1/parser.ts";
 import { forSeeds } from "../../../../support/random.ts";
 
@@ -34,7 +35,8 @@ function parse(cache: HeadCache, bytes: Buffer, from: number, cut: number) {
   let head = "";
   const onHead = (): boolean => {
     head = parser.head;
-    assert.ok(!parser.isPlain || !/content-encoding|set-cookie/i.test(head), head);
+    for (const name of parser.sharedHead === null ? [] : ["set-cookie", "server", "content-encoding", "set-cookie"])
+      assert.deepEqual(parser.sharedHead.valuesOf(name), valuesOf(head, name), head);
     return true;
   };
   parser.begin({ onHead, onData: () => true }, "GET", true);
