@@ -33,6 +33,11 @@ export class StepFailures {
   readonly #tags: readonly Tag[];
   readonly #evaluation: Evaluation;
   readonly #causes: Cause[] = [];
+  /** A step mostly fails as it did the time before, and then needs no lookup. */
+  #latestStatus = -1;
+  #latestKind: Kind = "status";
+  #latestReason = "";
+  #latestSlot = 0;
 
   /** A name that does not stand in the plan, such as a script's URL, is not reserved. */
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
@@ -43,20 +48,19 @@ export class StepFailures {
 
   /** Counts a request that ended with an error or an unexpected status. */
   request(request: PreparedRequest, exchange: Exchange): void {
-    const cause = this.#causeOf(exchange.status, exchange.error ?? "status");
-    const slot = this.#slotOfReason(cause, exchange.reason(), request);
+    const slot = this.#slotOf(exchange.status, exchange.error ?? "status", exchange.reason(), request);
     if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
   /** Counts a failure that has no response. */
   unsent(kind: ErrorKind | IterationFailure | "test_fail", reason: string, sample = ""): void {
-    const slot = this.#slotOfReason(this.#causeOf(0, kind), reason, null);
+    const slot = this.#slotOf(0, kind, reason, null);
     if (this.#series.failure(slot)) this.#sample(slot, sample, null);
   }
 
   /** Counts a failed check of a script, whose actual value is unknown, with the response as its sample. */
   scriptCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
-    const slot = this.#slotOfReason(this.#causeOf(exchange.status, "check"), name, null);
+    const slot = this.#slotOf(exchange.status, "check", name, null);
     if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
@@ -81,6 +85,16 @@ export class StepFailures {
   /** An empty body leaves the place free for a later response that says more. */
   #sample(slot: number, text: string, request: PreparedRequest | null): void {
     if (text !== "") this.#series.setSample(slot, shown(text, request, this.#series.mask));
+  }
+
+  #slotOf(status: number, kind: Kind, reason: string, request: PreparedRequest | null): number {
+    if (status === this.#latestStatus && kind === this.#latestKind && reason === this.#latestReason)
+      return this.#latestSlot;
+    this.#latestSlot = this.#slotOfReason(this.#causeOf(status, kind), reason, request);
+    this.#latestStatus = status;
+    this.#latestKind = kind;
+    this.#latestReason = reason;
+    return this.#latestSlot;
   }
 
   #causeOf(status: number, kind: Kind): Cause {

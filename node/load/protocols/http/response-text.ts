@@ -13,11 +13,14 @@ export const FIRST_SAMPLED_STATUS = 400;
 const SAYS_TLS_PORT = /plain HTTP request was sent to HTTPS port|HTTP request to an HTTPS server|plain HTTP to an SSL/;
 const SEARCHED_BYTES = 512;
 
+let phrases: Readonly<Record<number, string | undefined>> | undefined;
+
 /** Returns the standard reason phrase. The target's own phrase is not used, because it may differ every time. */
 export function reasonOfStatus(status: number, bodyStart: Buffer): string {
   if (status === 0) return "no response";
   // The module is loaded by the first failure, because the built-in clients have no other use for it.
-  const phrase = process.getBuiltinModule("node:http").STATUS_CODES[status] ?? "Nonstandard Status";
+  phrases ??= process.getBuiltinModule("node:http").STATUS_CODES;
+  const phrase = phrases[status] ?? "Nonstandard Status";
   return status === BAD_REQUEST && saysTlsPort(bodyStart) ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
 }
 
