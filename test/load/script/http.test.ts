@@ -195,3 +195,17 @@ test("any text is refused as a URL, or gives a path that can be sent and the ori
   });
   assert.ok(parsed > 100);
 });
+
+test("a request goes to its own URL, whichever URL followed the one before it last time", async () => {
+  const paths = [];
+  await using target = await startTarget((request, response) => {
+    paths.push(request.url.slice(1));
+    response.end();
+  });
+  const order = "abcabcabdacbaabb";
+  using script = await load(
+    `export default () => { for (const path of "${order}") http.get("${target.url}/" + path); };`,
+  );
+  await script.iterate();
+  assert.equal(paths.join(""), order);
+});

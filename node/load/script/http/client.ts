@@ -28,7 +28,12 @@ class Step {
 
 /** A URL with what its latest request needed, which the next one most likely needs again. */
 export class Target {
+  /** This is the URL as the script wrote it. */
+  readonly text: string;
   readonly url: ParsedUrl;
+  /** A VU asked for this target after this one. Both are in the cache, or the links would keep all URLs alive. */
+  next: Target | null = null;
+  isCached = false;
   tags: TagSet | null = null;
   operation: ScriptOperation | null = null;
   /** A URL gets a step of its own with its second request, because many URLs are requested only once. */
@@ -36,8 +41,9 @@ export class Target {
   isUsed = false;
   #site: URL | null = null;
 
-  constructor(url: ParsedUrl) {
-    this.url = url;
+  constructor(text: string) {
+    this.text = text;
+    this.url = parseUrl(text);
   }
 
   /** The cookie jar takes the URL in this form. */
@@ -85,13 +91,24 @@ export class HttpClient {
     scope.context.protocols.driverOf("http").clientOf(this.#http);
   }
 
-  /** Throws an InvalidRequest if the text is not a URL. */
-  targetOf(url: string): Target {
-    let target = this.#targets.get(url);
-    if (target !== undefined) return target;
-    target = new Target(parseUrl(url));
-    if (this.#targets.size < MAX_CACHED_URLS) this.#targets.set(url, target);
-    else if (++this.#misses % MISSES_PER_REFILL === 0) this.#targets.clear();
+  /** Throws an InvalidRequest if the text is not a URL. `previous` is the target that the VU asked for last. */
+  targetOf(url: string, previous: Target | null = null): Target {
+    // Scripts repeat their order, and V8 compares a string that was just joined faster than it finds it in a Map.
+    const expected = previous?.next ?? null;
+    if (expected !== null && expected.text === url) return expected;
+    const target = this.#targets.get(url) ?? this.#add(url);
+    if (previous?.isCached === true) previous.next = target.isCached ? target : null;
+    return target;
+  }
+
+  #add(url: string): Target {
+    const target = new Target(url);
+    target.isCached = this.#targets.size < MAX_CACHED_URLS;
+    if (target.isCached) this.#targets.set(url, target);
+    else if (++this.#misses % MISSES_PER_REFILL === 0) {
+      for (const each of this.#targets.values()) [each.isCached, each.next] = [false, null];
+      this.#targets.clear();
+    }
     return target;
   }
 

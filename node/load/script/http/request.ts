@@ -21,6 +21,7 @@ export class Sender {
   readonly vu: Vu;
   expected: ExpectedStatuses | null = DEFAULT_STATUSES;
   #client: HttpClient | null = null;
+  #latest: Target | null = null;
 
   constructor(vu: Vu) {
     this.vu = vu;
@@ -29,6 +30,11 @@ export class Sender {
   /** The VU must have left the init context. */
   get client(): HttpClient {
     return (this.#client ??= clientOf(this.vu.scope!));
+  }
+
+  /** Throws an InvalidRequest if the text is not a URL. */
+  targetOf(url: string): Target {
+    return (this.#latest = this.client.targetOf(url, this.#latest));
   }
 }
 
@@ -59,9 +65,9 @@ export class ScriptRequest implements Hop {
     this.sender = sender;
     this.method = method;
     this.tags = tags;
-    if (typeof url === "string") this.target = client.targetOf(url);
+    if (typeof url === "string") this.target = sender.targetOf(url);
     else if (url instanceof NamedUrl) {
-      this.target = client.targetOf(String(url.url));
+      this.target = sender.targetOf(String(url.url));
       if (url.name !== url.clean_url && tags.get("name") === undefined) this.tags = tags.with("name", String(url.name));
     } else throw new InvalidRequest(`invalid URL: a URL must be a string, but is ${typeOf(url)}`, INVALID_URL);
     this.headers = client.defaultHeaders;
