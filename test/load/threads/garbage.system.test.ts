@@ -41,7 +41,7 @@ it("a main thread with a large heap is not paused", async () => {
     const beforeMB = sizeMB("new_space");
     mock.timers.tick(30_000);
     console.log(JSON.stringify({ beforeMB, afterMB: sizeMB("new_space") }));`);
-  assert.ok(beforeMB >= 16 && afterMB >= beforeMB, `${afterMB} of ${beforeMB} MB are left`);
+  assert.ok(beforeMB >= 4 && afterMB >= beforeMB, `${afterMB} of ${beforeMB} MB are left`);
 });
 
 it("a load thread collects old garbage, without a warning", async () => {
