@@ -185,7 +185,7 @@ function pointFromWire(wire: Loose): Point {
 }
 
 function sketchToWire(sketch: SketchData): Loose {
-  const gap = sketch.index.map((bucket, i) => bucket - (sketch.index[i - 1] ?? 0));
+  const gap = sketch.index.map((bucket, i, index) => bucket - (index[i - 1] ?? 0));
   return { gap, count: sketch.count, sum: sketch.sum, min: sketch.min, max: sketch.max };
 }
 

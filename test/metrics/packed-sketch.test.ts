@@ -3,16 +3,19 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { mergeAll } from "../../node/core/summary/sums.ts";
 import { packed } from "../../node/metrics/packed-sketch.ts";
 import { BUCKETS, differenceOf, EMPTY_SKETCH, mergeSketch, quantile } from "../../node/metrics/sketch.ts";
 import { forSeeds } from "../support/random.ts";
 
-const COUNTS = [0, 1, 126, 127, 128, 16_383, 2 ** 32, Number.MAX_SAFE_INTEGER];
+const COUNTS = [0, 1, 63, 64, 127, 128, 16_383, 2 ** 32, Number.MAX_SAFE_INTEGER];
 
 function sketchOf(random) {
   const density = random.next() ** 4;
   const index = Array.from({ length: BUCKETS }, (_, i) => i).filter(() => random.next() < density);
-  const count = index.map(() => (random.next() < 0.1 ? COUNTS[random.integer(0, 7)] : random.integer(1, 300)));
+  const count = index.map(() =>
+    random.next() < 0.1 ? COUNTS[random.integer(0, COUNTS.length - 1)] : random.integer(1, 300),
+  );
   return index.length === 0 ? EMPTY_SKETCH : { index, count, sum: 12.5, min: 0.001, max: 1e7 };
 }
 
@@ -32,5 +35,15 @@ it("packed sketches give the same sums, differences and quantiles", () => {
     assert.deepEqual(mergeSketch(packed(a), packed(b)), mergeSketch(a, b));
     assert.deepEqual(differenceOf(packed(a), packed(b)), differenceOf(a, b));
     assert.equal(quantile(packed(a), 0.95), quantile(a, 0.95));
+  });
+});
+
+it("many sketches have the same sum, whichever of them are packed", () => {
+  forSeeds(20, (random) => {
+    const all = Array.from({ length: 12 }, () => sketchOf(random));
+    assert.deepEqual(
+      mergeAll(all, (sketch) => (random.next() < 0.5 ? packed(sketch) : sketch)),
+      mergeAll(all, (sketch) => sketch),
+    );
   });
 });

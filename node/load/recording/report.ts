@@ -136,7 +136,9 @@ export class RunReport {
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
     const totals = this.#neverFalling(this.#totals());
-    return { assignment, totals, series: this.#series.all(), threads: this.#threads };
+    // The sandbox of a script sends the measurements with each snapshot, so it need not read any series a second time.
+    const series = this.#plan.script === undefined ? this.#series.all() : this.#series.allAsLastRead();
+    return { assignment, totals, series, threads: this.#threads };
   }
 
   /**
