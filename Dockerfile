@@ -9,20 +9,21 @@ ARG DEBIAN=trixie-slim
 FROM node:${NODE} AS build
 # strip makes the Node binary a fifth smaller. No npm package needs a compiler.
 RUN apt-get update && apt-get install -y --no-install-recommends binutils && rm -rf /var/lib/apt/lists/*
+RUN strip -s -o /node "$(command -v node)"
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN node k8s/image/assemble.ts /app && cp "$(command -v node)" /node && strip -s /node
+RUN node k8s/image/assemble.ts /app
 
-FROM debian:${DEBIAN} AS loadswarm
+# Both images add the program last, so that a change to it rebuilds no other layer.
+FROM debian:${DEBIAN} AS base
 # Node links to libatomic, which the base image lacks.
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
   && groupadd --gid 65532 loadswarm \
   && useradd --uid 65532 --gid 65532 --home-dir /tmp --no-create-home --shell /usr/sbin/nologin loadswarm
 COPY --from=build /node /usr/local/bin/node
 COPY --from=build /src/k8s/image/loadswarm /usr/local/bin/loadswarm
-COPY --from=build /app /app
 WORKDIR /app
 # The compile cache is only read, so the file system may be read-only. node/cli/heap.ts explains the malloc setting.
 ENV NODE_COMPILE_CACHE=/app/.cache NODE_COMPILE_CACHE_PORTABLE=1 NODE_ENV=production MALLOC_MMAP_THRESHOLD_=32768
@@ -35,7 +36,7 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=6 \
 ENTRYPOINT ["node", "bundles/main.mjs"]
 CMD ["agent"]
 
-FROM loadswarm AS locust
+FROM base AS locust
 # docs/from-locust.md shows how to add the packages that your locustfiles import.
 ARG LOCUST="locust>=2,<3"
 USER 0:0
@@ -44,6 +45,8 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
   && python3 -m venv /opt/locust && /opt/locust/bin/pip install --no-cache-dir "${LOCUST}"
 ENV LOADSWARM_PYTHON=/opt/locust/bin/python PATH=/opt/locust/bin:${PATH}
 USER 65532:65532
+COPY --from=build /app /app
 
 # The last stage is the default target, which has no Python.
-FROM loadswarm
+FROM base AS loadswarm
+COPY --from=build /app /app

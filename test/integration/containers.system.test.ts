@@ -104,7 +104,7 @@ describe("the image", { skip }, () => {
   it("has the same settings as the Dockerfile", () => {
     const dockerfile = readFileSync(new URL("../../Dockerfile", import.meta.url), "utf8")
       .split("\nFROM ")
-      .find((stage) => /^.* AS loadswarm\n/.test(stage))!;
+      .find((stage) => /^.* AS base\n/.test(stage))!;
     const instruction = (word: string): string => new RegExp(`^${word} (.*)$`, "m").exec(dockerfile)![1]!;
     assert.equal(instruction("USER"), CONFIG.User);
     assert.deepEqual(JSON.parse(instruction("ENTRYPOINT")), CONFIG.Entrypoint);
