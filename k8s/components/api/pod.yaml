@@ -22,6 +22,7 @@ spec:
               mountPath: /etc/loadswarm/api-tokens
               readOnly: true
       volumes:
+        # `--to k8s://` finds the Secret with the tokens by the name of this volume.
         - name: api-tokens
           secret:
             secretName: loadswarm-api-tokens

@@ -3,7 +3,8 @@
 # wait for `loadswarm locust --to`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-# This image is the Dockerfile's target "locust", or one that adds your packages to it.
+# This image is the Dockerfile's target "locust", or one that adds your packages to it. Put your registry before
+# newName, because an entry for loadswarm in your own kustomization.yaml no longer matches after this one.
 images:
   - name: loadswarm
     newName: loadswarm-locust
