@@ -1,10 +1,10 @@
 // Runs nginx as the target outside the swarm's network. Its access log records the sender and time of every request.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../support/until.ts";
 
 const PORT = 8080;
 const NGINX = "/usr/sbin/nginx";
@@ -40,22 +40,17 @@ export class NginxTarget {
     this.url = `http://${ip}:${PORT}`;
   }
 
-  static async start(ip: string): Promise<NginxTarget> {
+  /** `enter` is a command that runs nginx in another network. */
+  static async start(ip: string, enter: readonly string[] = []): Promise<NginxTarget> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-target-"));
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ip));
     // nginx runs at a higher priority than the agents, so that a busy host does not distort the timestamps in its log.
     const nginx = [NGINX, "-p", folder, "-c", join(folder, "nginx.conf")];
-    const child = spawn("nice", ["-n", "-10", "setpriv", "--pdeathsig", "KILL", ...nginx], { stdio: "ignore" });
-    const target = new NginxTarget(folder, ip, child);
-    for (let tries = 0; ; tries++) {
-      try {
-        await fetch(`${target.url}/ready`);
-        return target;
-      } catch (cause) {
-        if (tries === 100) throw cause;
-        await sleep(50);
-      }
-    }
+    const guarded = ["setpriv", "--pdeathsig", "KILL", ...nginx];
+    const child = spawn("nice", ["-n", "-10", ...enter, ...guarded], { stdio: "ignore" });
+    // nginx writes this file after it has opened its port.
+    await until("nginx listens", () => existsSync(join(folder, "nginx.pid")));
+    return new NginxTarget(folder, ip, child);
   }
 
   /** Plans request this path, which puts the run id and the arrival number into the access log. */
@@ -64,12 +59,22 @@ export class NginxTarget {
   /** Returns all requests of a run, sorted by time. */
   hits(run: string): Hit[] {
     const hits: Hit[] = [];
-    for (const line of readFileSync(join(this.#folder, "access.log"), "utf8").split("\n")) {
+    for (const line of this.#log().split("\n")) {
       const [seconds, from, uri] = line.split(" ");
       const [, of, k] = /^\/hit\?run=([^&]+)&k=(\d+)$/.exec(uri ?? "") ?? [];
       if (of === run) hits.push({ atMs: Math.round(Number(seconds) * 1000), from: from!, k: Number(k) });
     }
     return hits;
+  }
+
+  /** Returns the ids of the runs that have sent requests. */
+  runs(): string[] {
+    return [...new Set(this.#log().match(/(?<= \/hit\?run=)[^&]+(?=&)/g))];
+  }
+
+  /** Returns the number of requests for any other path. */
+  count(path: string): number {
+    return this.#log().split(` ${path}\n`).length - 1;
   }
 
   /** Empties the access log. */
@@ -82,6 +87,10 @@ export class NginxTarget {
     this.#process.kill("SIGTERM");
     await gone;
     rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  #log(): string {
+    return readFileSync(join(this.#folder, "access.log"), "utf8");
   }
 }
 

@@ -2,14 +2,19 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { delimiter, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
-/** test/kubernetes/tools.sh builds tools into bin/ of this folder, and .ci/run installs them into conda/bin/. */
-export const TOOLS =
-  process.env["LOADSWARM_KUBERNETES_TOOLS"] ?? join(process.env["HOME"] ?? "/root", ".cache/loadswarm-kubernetes");
+/** .ci/run installs the programs from conda-forge into the first folder, and Debian has some in the last two. */
+export const PROGRAM_FOLDERS = [
+  join(homedir(), ".cache/loadswarm-kubernetes/conda/bin"),
+  ...(process.env["PATH"] ?? "").split(delimiter),
+  "/usr/sbin",
+  "/sbin",
+];
 
 // Fields are untyped because the tests validate them against the API server's schema.
 export type Fields = Record<string, any>;
@@ -22,8 +27,7 @@ export interface Manifest extends Fields {
 
 /** Returns the path of a tool, or null if it is not installed. */
 export function tool(name: string): string | null {
-  const folders = [join(TOOLS, "bin"), ...(process.env["PATH"] ?? "").split(delimiter), join(TOOLS, "conda/bin")];
-  return folders.map((folder) => join(folder, name)).find((file) => existsSync(file)) ?? null;
+  return PROGRAM_FOLDERS.map((folder) => join(folder, name)).find((file) => existsSync(file)) ?? null;
 }
 
 const TIMEOUT_MS = 60_000;
@@ -34,9 +38,7 @@ function run(file: string, args: readonly string[]): string {
 
 /** This is the reason why overlays cannot be rendered, or null if they can. */
 export const kustomizeMissing =
-  (tool("kustomize") ?? tool("kubectl")) === null
-    ? "there is no kustomize and no kubectl: test/kubernetes/tools.sh builds them"
-    : null;
+  (tool("kustomize") ?? tool("kubectl")) === null ? "Neither kustomize nor kubectl is installed." : null;
 
 /** Renders a folder that has a kustomization.yaml, and throws the tool's error output if that fails. */
 export function kustomized(folder: string): Manifest[] {
@@ -73,8 +75,7 @@ export function withComponents(components: readonly string[]): Manifest[] {
 }
 
 /** This is the reason why the chart cannot be rendered, or null if it can. */
-export const helmMissing =
-  tool("helm") === null ? "Helm is not installed. Install it, or build it with test/kubernetes/tools.sh." : null;
+export const helmMissing = tool("helm") === null ? "Helm is not installed." : null;
 
 /** Runs a Helm command on the chart with the given values. It throws Helm's error output if the command fails. */
 export function helm(command: readonly string[], values: Fields = {}): string {

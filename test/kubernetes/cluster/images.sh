@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# Usage: images.sh [PID REGISTRY]
+# Builds both targets of the Dockerfile, and the image of release 0.2.0 from its own Dockerfile. With arguments, it also
+# pushes them to a registry in the network of the process PID. Layers are kept in ~/.cache/loadswarm-kubernetes/images.
+set -euo pipefail
+# The mounts of buildah and mmdebstrap must not outlive this script, so it gets a mount namespace of its own.
+[ "${1:-}" = --unshared ] || exec unshare --mount "$0" --unshared "$@"
+shift
+cd "$(dirname "$0")/../../.."
+
+cache=$HOME/.cache/loadswarm-kubernetes/images
+mkdir -p "$cache"
+# Two checkouts share the cache and its tags, so they take turns.
+exec 9>"$cache/lock"
+flock 9
+work=$cache/work
+rm -rf "$work"
+mkdir "$work"
+trap 'rm -rf "$work"' EXIT
+export TMPDIR=$work
+
+node=node_modules/node/bin/node
+version=$($node -p 'require("./package.json").version')
+released=$($node -p 'require("./test/support/released-version.ts").SECOND_RELEASE_COMMIT')
+debian_base=debian:$(sed -n 's/^ARG DEBIAN=//p' Dockerfile)
+node_base=node:$(sed -n 's/^ARG NODE=//p' Dockerfile)
+
+buildah=(buildah --root "$cache/store" --runroot "$cache/run" --storage-driver overlay)
+exists() { "${buildah[@]}" inspect --type image "localhost/$1" &>/dev/null; }
+
+# build NAME CONTEXT [OPTION...]
+# A chroot needs no cgroup and no network plugin. Without the limits, buildah would try to raise them, which root may
+# not do in a container. npm and pip find this machine's certificate authorities, and npm finds its cache.
+build() {
+  echo "Building $1 after $SECONDS s."
+  "${buildah[@]}" build --tag "localhost/$1" --layers --pull-never --format docker --isolation chroot \
+    --ulimit nofile=4096 --ulimit nproc=4096 --volume "$(npm config get cache):/root/.npm" \
+    --volume "${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt}:/etc/authorities.pem:ro" "${@:3}" "$2"
+}
+
+# The tests pull nothing from a public registry. Debian's packages and this checkout's Node make up images that have the
+# names of the Dockerfile's base images.
+if ! exists "$debian_base"; then
+  mkdir "$work/debian"
+  suite=${debian_base#debian:}
+  mmdebstrap --variant=apt --dpkgopt='path-exclude=/usr/share/'{doc,info,locale,man}'/*' --dpkgopt=force-unsafe-io \
+    --include=passwd "${suite%-slim}" "$work/debian/root.tar"
+  cat >"$work/debian/Dockerfile" <<END
+FROM scratch
+ADD root.tar /
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin PIP_CERT=/etc/authorities.pem
+END
+  build "$debian_base" "$work/debian"
+fi
+if ! exists "node:$($node --version)"; then
+  mkdir "$work/node"
+  cp $node "$work/node/node"
+  cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." "$work/node/npm"
+  cat >"$work/node/Dockerfile" <<END
+FROM $debian_base
+COPY . /opt/node
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 \
+  && ln -s /opt/node/node /usr/local/bin/node && ln -s /opt/node/npm/bin/npm-cli.js /usr/local/bin/npm
+ENV NODE_EXTRA_CA_CERTS=/etc/authorities.pem npm_config_prefer_offline=true
+END
+  build "$node_base" "$work/node" --layers=false --tag "localhost/node:$($node --version)"
+fi
+# The first process of every pod only holds its namespaces.
+if ! exists pause; then
+  mkdir "$work/pause"
+  printf 'FROM %s\nUSER 65535\nENTRYPOINT ["sleep", "infinity"]\n' "$debian_base" >"$work/pause/Dockerfile"
+  build pause "$work/pause"
+fi
+
+if ! exists loadswarm:0.2.0; then
+  mkdir "$work/released"
+  git archive "$released" | tar -x -C "$work/released"
+  build loadswarm:0.2.0 "$work/released"
+fi
+# The name keeps the layers of the first stage when those of earlier builds are removed.
+build first-stage . --target build
+build "loadswarm:$version" .
+build "loadswarm-locust:$version" . --target locust
+"${buildah[@]}" rmi --prune
+
+[ $# -gt 0 ] || exit 0
+for image in pause loadswarm:0.2.0 "loadswarm:$version" "loadswarm-locust:$version"; do
+  echo "Pushing $image after $SECONDS s."
+  # Nodes unpack zstd several times faster than gzip.
+  nsenter --net --target "$1" "${buildah[@]}" push --quiet --tls-verify=false --format oci \
+    --compression-format zstd --compression-level 1 "localhost/$image" "docker://$2/$image"
+done

@@ -1,0 +1,33 @@
+// Takes commands and files from docs/kubernetes.md, so that the tests run what the page says.
+
+import assert from "node:assert/strict";
+import { read } from "../../conventions/repository.ts";
+import { REGISTRY } from "./cluster.ts";
+
+const PAGE = read("docs/kubernetes.md");
+
+/** Maps a placeholder of the page, or a figure that is too large for this cluster, to what takes its place. */
+export type Replacements = Readonly<Record<string, string>>;
+
+function filledIn(text: string, replacements: Replacements): string {
+  return Object.entries(replacements)
+    .reduce((result, [old, replacement]) => {
+      assert.ok(result.includes(old), `There is no "${old}" in: ${text}`);
+      return result.replaceAll(old, replacement);
+    }, text)
+    .replaceAll("REGISTRY", REGISTRY);
+}
+
+/** Returns the command, and throws unless the page has it as a line of code or between backticks. */
+export function documented(command: string, replacements: Replacements = {}): string {
+  const isThere = new RegExp(`(^|\`)${RegExp.escape(command)}($|\`| +#)`, "m").test(PAGE);
+  assert.ok(isThere, `docs/kubernetes.md lacks the command: ${command}`);
+  return filledIn(command, replacements);
+}
+
+/** Returns the first block of code below a heading. */
+export function blockBelow(heading: string, replacements: Replacements = {}): string {
+  const [, block] = new RegExp(`^#+ ${heading}$.*?^\`\`\`\\w+\n(.*?)^\`\`\``, "ms").exec(PAGE) ?? [];
+  assert.ok(block, `docs/kubernetes.md has no code below the heading "${heading}".`);
+  return filledIn(block, replacements);
+}
