@@ -36,6 +36,12 @@ export const ENTRY_POINTS = [
 /** Most runs load these packages, and none of them reads files of its own. The others stay where npm put them. */
 const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-string", "valibot", "yaml"]);
 
+/**
+ * These modules read their own constants for each byte of a response. esbuild turns top-level constants into
+ * variables, which V8 does not fold into optimised code. A check of 17 kB of JSON then costs a fifth more.
+ */
+const MODULES_WITH_HOT_CONSTANTS = new Set(["node/load/session/json-scanner.ts"]);
+
 /** @param {string} file */
 const inPackage = (file) => relative(PACKAGE, file).replaceAll(sep, "/");
 
@@ -67,6 +73,21 @@ function relocated(file) {
   );
 }
 
+/**
+ * Moves what follows a module's imports into a function, where constants stay constants. Every line keeps its number.
+ * @param {string} code
+ */
+function enclosed(code) {
+  const names = Array.from(code.matchAll(/^export (?:const|function|class) (\w+)/gm), (match) => match[1]).join(", ");
+  const imports = /^.*^import [^;]*;/ms.exec(code)?.[0] ?? "";
+  const body = code.slice(imports.length).replace(/^export /gm, "");
+  return `${imports}export const { ${names} } = (() => {${body}return { ${names} }; })();`;
+}
+
+/** @param {string} file */
+const sourceOf = (file) =>
+  MODULES_WITH_HOT_CONSTANTS.has(inPackage(file)) ? enclosed(relocated(file)) : relocated(file);
+
 /** @param {string} file */
 const isOwn = (file) => !/^\.\.|(^|\/)node_modules\//.test(inPackage(file));
 
@@ -80,7 +101,7 @@ const program = {
     }));
     bundler.onLoad({ filter: /\.(ts|mjs)$/, namespace: "file" }, ({ path }) =>
       isOwn(path) && path !== IN_BUNDLE
-        ? { contents: relocated(path), loader: path.endsWith(".ts") ? "ts" : "js" }
+        ? { contents: sourceOf(path), loader: path.endsWith(".ts") ? "ts" : "js" }
         : null,
     );
     bundler.onResolve({ filter: /^[^./]/, namespace: "file" }, async ({ path, importer, kind, pluginData }) => {
