@@ -9,7 +9,6 @@ import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
-import { compileFlows } from "./flow/flow.ts";
 import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
 import type { LocustEngine } from "./locust/locust-engine.ts";
 import type { LocustRunOptions } from "./locust/locust-run.ts";
@@ -49,6 +48,16 @@ const MAX_FINISHED_RUNS = 1000;
 
 const require = createRequire(import.meta.url);
 
+/** A plan is checked when it is preloaded and again when it is assigned, but it is compiled only the first time. */
+const checkedPlans = new WeakSet<Plan>();
+
+/** Throws if the flows of a plan do not compile. An agent that runs only scripts never loads their compiler. */
+function checkFlows(plan: Plan): void {
+  if (checkedPlans.has(plan)) return;
+  (require("./flow/flow.ts") as typeof import("./flow/flow.ts")).compileFlows(plan);
+  checkedPlans.add(plan);
+}
+
 export class LoadEngine {
   readonly #options: EngineOptions;
   readonly #clock: SharedClock;
@@ -71,7 +80,7 @@ export class LoadEngine {
       },
     };
     this.#flows = new ThreadEngine(
-      { ...this.#options, clock: this.#clock, runsScripts: false, compile: compileFlows },
+      { ...this.#options, clock: this.#clock, runsScripts: false, compile: checkFlows },
       spawn,
     );
   }

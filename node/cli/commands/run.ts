@@ -7,6 +7,7 @@ import { isK6File } from "../../loader/options/script-options.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Follower } from "../client/follow.ts";
+import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import type { Io } from "../io.ts";
 import { localPython } from "../local/local-python.ts";
@@ -26,6 +27,8 @@ export async function command(
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
   const isScript = isK6File(source);
+  // Compiling a long script and its reports would grow the heap by 40 MB. The load runs in another process.
+  if (isScript) boundHeap();
   const hasK6Names = given["remote-write-names"] !== "loadswarm";
   const pushes = isScript && !adaptation.usesK6Names ? remoteWriteOf(given.out, io, hasK6Names) : {};
   const preparing = prepare(source, given, io, adaptation);
