@@ -26,8 +26,10 @@ export class BucketWriter {
     this.#next = bucket + 1;
     if (count < HAS_GAP) this.#bytes[this.#length++] = count | flag;
     else {
-      this.#bytes[this.#length++] = (count & (HAS_GAP - 1)) | flag | MORE;
-      this.#varint(Math.floor(count / HAS_GAP));
+      // Only the sum of invented counts can be larger, and it could not be read back.
+      const safe = Math.min(count, Number.MAX_SAFE_INTEGER);
+      this.#bytes[this.#length++] = (safe & (HAS_GAP - 1)) | flag | MORE;
+      this.#varint(Math.floor(safe / HAS_GAP));
     }
     if (gap > 0) this.#varint(gap);
   }

@@ -2,8 +2,7 @@
 // plain sketch takes at least 16 bytes for each bucket, and a packed one takes about one.
 
 import { BucketReader, BucketWriter } from "./packed-buckets.ts";
-import type { Point } from "./results.ts";
-import { EMPTY_SKETCH, type SketchData } from "./sketch.ts";
+import { BUCKETS, EMPTY_SKETCH, mergeSketch, type SketchData } from "./sketch.ts";
 
 const TEXT = Symbol("packed buckets");
 
@@ -53,7 +52,7 @@ export function packed(sketch: SketchData): SketchData {
 }
 
 /** Returns an equal point whose sketch is packed. */
-export function packedPoint<P extends Point>(point: P): P {
+export function packedPoint<P extends { readonly duration: SketchData }>(point: P): P {
   const duration = packed(point.duration);
   return duration === point.duration ? point : { ...point, duration };
 }
@@ -73,6 +72,24 @@ export function textOf(sketch: SketchData, first = 0): string {
   return writer.text();
 }
 
+/** Returns the same as `mergeSketch`. The sum of two packed sketches is packed too, and needs no lists. */
+export function mergePacked(a: SketchData, b: SketchData): SketchData {
+  const [leftText, rightText] = [packedTextOf(a), packedTextOf(b)];
+  if (leftText === undefined || rightText === undefined) return mergeSketch(a, b);
+  const [left, right] = [new BucketReader(leftText, 0), new BucketReader(rightText, 0)];
+  writer.begin(0, BUCKETS);
+  let hasLeft = left.next();
+  let hasRight = right.next();
+  while (hasLeft || hasRight) {
+    const takesLeft = hasLeft && (!hasRight || left.bucket <= right.bucket);
+    const takesRight: boolean = hasRight && (!hasLeft || right.bucket <= left.bucket);
+    writer.add(takesLeft ? left.bucket : right.bucket, (takesLeft ? left.count : 0) + (takesRight ? right.count : 0));
+    if (takesLeft) hasLeft = left.next();
+    if (takesRight) hasRight = right.next();
+  }
+  return packedSketch(writer.text(), a.sum + b.sum, Math.min(a.min, b.min), Math.max(a.max, b.max));
+}
+
 function bucketsOf(text: string): Buckets {
   if (text === newer.text) return newer.buckets;
   if (text === older.text) return older.buckets;
@@ -81,6 +98,7 @@ function bucketsOf(text: string): Buckets {
   return newer.buckets;
 }
 
+/** Returns the buckets of a text. `first` is the lowest possible bucket. */
 export function unpack(text: string, first = 0): Buckets {
   // A bucket takes at least one byte. Lists that need not grow spare garbage.
   const index = new Array<number>(text.length);

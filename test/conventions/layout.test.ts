@@ -94,7 +94,14 @@ const LAYERS: Record<string, string[]> = {
     "contract.ts modules.ts",
   ],
   "node/load/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
-  "node/metrics": ["otlp remote-write", "catalogue histograms samples", ".", "series", "sketch.ts"],
+  "node/metrics": [
+    "otlp remote-write",
+    "catalogue histograms samples",
+    ".",
+    "series",
+    "packed-sketch.ts",
+    "packed-buckets.ts sketch.ts",
+  ],
   "node/plan": [
     "required-level.ts",
     "audiences.ts",

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { mergeAll } from "../../node/core/summary/sums.ts";
-import { packed } from "../../node/metrics/packed-sketch.ts";
+import { mergePacked, packed, packedTextOf } from "../../node/metrics/packed-sketch.ts";
 import { BUCKETS, differenceOf, EMPTY_SKETCH, mergeSketch, quantile } from "../../node/metrics/sketch.ts";
 import { forSeeds } from "../support/random.ts";
 
@@ -45,5 +45,16 @@ it("many sketches have the same sum, whichever of them are packed", () => {
       mergeAll(all, (sketch) => (random.next() < 0.5 ? packed(sketch) : sketch)),
       mergeAll(all, (sketch) => sketch),
     );
+  });
+});
+
+it("the sum of two packed sketches is packed and exact, and an impossible count leaves it readable", () => {
+  forSeeds(100, (random) => {
+    const [a, b] = [sketchOf(random), sketchOf(random)];
+    const plain = mergeSketch(a, b);
+    const sum = mergePacked(packed(a), packed(b));
+    assert.deepEqual(sum, { ...plain, count: plain.count.map((count) => Math.min(count, Number.MAX_SAFE_INTEGER)) });
+    assert.equal(packedTextOf(sum) === undefined, plain === EMPTY_SKETCH);
+    assert.deepEqual(mergePacked(packed(a), b), plain);
   });
 });

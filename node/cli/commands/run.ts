@@ -27,8 +27,9 @@ export async function command(
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
   const isScript = isK6File(source);
-  // Compiling a long script and its reports would grow the heap by 40 MB. The load runs in another process.
-  if (isScript) boundHeap();
+  // Compiling a long script and taking its reports would grow the heap by 30 MB. Gathering from other agents makes so
+  // much garbage that a small heap would cost too much time.
+  if (isScript && given.agents === 1) boundHeap();
   const hasK6Names = given["remote-write-names"] !== "loadswarm";
   const pushes = isScript && !adaptation.usesK6Names ? remoteWriteOf(given.out, io, hasK6Names) : {};
   const preparing = prepare(source, given, io, adaptation);

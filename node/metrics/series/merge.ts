@@ -3,6 +3,7 @@
 // That holds for overflow too, because a series is evicted only for the series that precede it in a fixed order. What a
 // partial merge evicts, the complete merge would evict as well.
 
+import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
 import { addExactly } from "./exact-sum.ts";
 import {
@@ -52,6 +53,7 @@ export function compareSeries(a: Series, b: Series): number {
   for (let i = 0; i < shared; i++) {
     const left = a.tags[i]!;
     const right = b.tags[i]!;
+    if (left === right) continue;
     if (left.name !== right.name) return left.name < right.name ? -1 : 1;
     if (left.value !== right.value) return left.value < right.value ? -1 : 1;
     if (left.isReserved !== right.isReserved) return left.isReserved ? 1 : -1;
@@ -170,7 +172,7 @@ function mergeTrends(a: Trend, b: Trend): Trend {
 }
 
 function mergeRequests(a: Requests, b: Requests): Requests {
-  const duration = mergeSketch(a.duration, b.duration);
+  const duration = mergePacked(a.duration, b.duration);
   // Only the first request of an iteration can start late, so most series share one sketch between these two fields.
   const isShared = a.latency === a.duration && b.latency === b.duration;
   return {
@@ -180,7 +182,7 @@ function mergeRequests(a: Requests, b: Requests): Requests {
     bytesSent: a.bytesSent + b.bytesSent,
     bytesReceived: a.bytesReceived + b.bytesReceived,
     duration,
-    latency: isShared ? duration : mergeSketch(a.latency, b.latency),
-    waiting: mergeSketch(a.waiting, b.waiting),
+    latency: isShared ? duration : mergePacked(a.latency, b.latency),
+    waiting: mergePacked(a.waiting, b.waiting),
   };
 }
