@@ -11,6 +11,8 @@ import { checkPlanAtStart } from "../../node/agent/publish-at-start.ts";
 import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { VERSION } from "../docs/version.ts";
+import { REGISTRY } from "./cluster/cluster.ts";
+import { blockBelow } from "./cluster/manual.ts";
 import {
   type Fields,
   find,
@@ -246,14 +248,12 @@ describe("scaling", { skip }, () => {
 });
 
 describe("overlays/dev", { skip }, () => {
-  it("has the Deployment that docs/kubernetes.md names for kind, and allows the target of the plan named there", () => {
+  it("allows the target of the plan that docs/kubernetes.md names for kind", () => {
     const kind = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8")
       .split("\n")
       .find((line) => line.startsWith("| **kind**"))!;
     const all = objects("overlays/dev");
-    assert.match(kind, /Forward `deployment\/loadswarm`/);
-    find(all, "Deployment/loadswarm");
-    const parsed = parsePlan(readFileSync(join(K8S, "..", / publish (\S+)`/.exec(kind)![1]!), "utf8"));
+    const parsed = parsePlan(readFileSync(join(K8S, "..", / publish (\S+) /.exec(kind)![1]!), "utf8"));
     assert.ok(parsed.ok);
     const allowed = find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_ALLOW_TARGET;
     assert.deepEqual(
@@ -265,15 +265,14 @@ describe("overlays/dev", { skip }, () => {
 
 describe("a user's own overlay", { skip }, () => {
   it("has the effect that docs/kubernetes.md describes", () => {
-    const docs = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8");
-    const shown = /```yaml\n(.*?)```/s.exec(docs)![1]!.replaceAll(/^ {3}/gm, "");
+    const shown = blockBelow("With Kustomize");
     const all = ownOverlay((pathTo) => shown.replace("../k8s/overlays", pathTo("overlays")));
     assert.deepEqual(all.flatMap(errorsOf), []);
     assert.match(find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_ALLOW_TARGET, /shop\.example\.com/);
     for (const { spec } of agentsOf(all)) {
       assert.deepEqual(
         [containerOf(spec)["image"], containerOf(spec)["resources"].limits.cpu],
-        [`REGISTRY/loadswarm:${VERSION}`, "15"],
+        [`${REGISTRY}/loadswarm:${VERSION}`, "15"],
       );
     }
   });
