@@ -8,11 +8,10 @@ cd "$1"
 
 # The cluster's cgroups lie below the caller's, so the caller's limits hold for it too.
 cgroups=()
-cluster=
 finish() {
   set +e
   # All processes, mounts, links and firewall rules of the cluster end with its first process.
-  [ -z "$cluster" ] || kill -KILL "$cluster"
+  { kill -KILL %1 && wait; } 2>/dev/null
   for cgroup in "${cgroups[@]}"; do
     # A cgroup is busy until the kernel has ended its last process.
     for _ in {1..600}; do
@@ -24,7 +23,6 @@ finish() {
   rm -rf --one-file-system "$1"
 }
 trap 'finish "$1"' EXIT
-trap '' PIPE
 
 while IFS=: read -r _ controllers path; do
   [ -n "$controllers" ] || continue
@@ -44,7 +42,5 @@ done </proc/self/cgroup
 mkdir logs
 CGROUPS="${cgroups[*]}" setpriv --pdeathsig KILL unshare --net --mount --pid --mount-proc --kill-child \
   "$here/control-plane.sh" "$2" </dev/null &>logs/control-plane.log &
-cluster=$!
-disown
-echo "$cluster"
+echo $!
 cat >/dev/null
