@@ -48,7 +48,7 @@ export class HeadCache implements HeadFacts {
   /** This changes with every hit, so that a caller can tell whether a head was the cached one. */
   hitParity = 0;
   readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);
-  /** The views allow comparing four bytes at a time. */
+  /** The views allow comparing eight bytes at a time. */
   readonly #view = viewOf(this.#bytes);
   #length = 0;
   /** The digits of `content-length` lie between these offsets. Both are `#length` if the digits may not differ. */
@@ -123,7 +123,8 @@ export class HeadCache implements HeadFacts {
     const view = this.#view;
     const shift = at - partFrom;
     let i = partFrom;
-    for (; i + 4 <= partTo; i += 4) if (source.getInt32(i + shift, true) !== view.getInt32(i, true)) return false;
+    // Equal doubles have equal bytes, except for zero, and a head has no zero bytes. NaN is merely a miss.
+    for (; i + 8 <= partTo; i += 8) if (source.getFloat64(i + shift, true) !== view.getFloat64(i, true)) return false;
     for (; i < partTo; i++) if (source.getUint8(i + shift) !== view.getUint8(i)) return false;
     return true;
   }
