@@ -21,6 +21,12 @@ const PLACE = new RegExp(`${RegExp.escape(bundledUrl)}:(\\d+):\\d+`, "g");
 /** @type {{ sources: string[], files: number[], lines: number[] } | undefined} */
 let table;
 
+/** A script may throw for every request, so each place is looked up once. @type {Map<string, string>} */
+const places = new Map();
+
+/** @type {(place: string, line: string) => string} */
+const knownInSources = (place, line) => places.getOrInsertComputed(place, () => inSources(place, line));
+
 /** @type {(place: string, line: string) => string} */
 function inSources(place, line) {
   try {
@@ -35,4 +41,4 @@ function inSources(place, line) {
 
 // Node's own support for source maps would read them at every start. V8 calls this only when a stack is read.
 const format = Error.prepareStackTrace;
-Error.prepareStackTrace = (error, calls) => format(error, calls).replace(PLACE, inSources);
+Error.prepareStackTrace = (error, calls) => format(error, calls).replace(PLACE, knownInSources);
