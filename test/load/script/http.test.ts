@@ -209,3 +209,16 @@ test("a request goes to its own URL, whichever URL followed the one before it la
   await script.iterate();
   assert.equal(paths.join(""), order);
 });
+
+test("a page fails as JSON in the same way whether or not the parser has to find that out", async () => {
+  await using target = await startTarget((request, response) => response.end(`${request.url === "/0" ? "" : " "}<p>`));
+  using script = await load(`export default () => {
+    for (const path of "01") {
+      const res = http.get("${target.url}/" + path);
+      try { res.json(); } catch (error) { console.log(error.message, String(res.json("a"))); }
+    }
+  };`);
+  await script.iterate();
+  const expected = "cannot parse json due to an error at line 1, character 1 , error: Unexpected token '<' undefined";
+  assert.deepEqual(script.logs, [expected, expected]);
+});

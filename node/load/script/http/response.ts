@@ -191,12 +191,15 @@ export class Response extends LazyFields {
       const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
       if (scanned !== UNREAD) return scanned;
       const text = this.#text("JSON");
+      // A failing target often sends a page, and the exception of `JSON.parse` costs half as much as a whole request.
+      let flaw = text[0] === "<" ? "Unexpected token '<'" : null;
       try {
-        this.#json = JSON.parse(text);
+        if (flaw === null) this.#json = JSON.parse(text);
       } catch (error) {
-        if (selector !== undefined) return undefined;
-        throw jsonErrorOf(text, error as Error);
+        flaw = (error as Error).message;
       }
+      if (flaw !== null && selector !== undefined) return undefined;
+      if (flaw !== null) throw jsonErrorOf(text, flaw);
     }
     return selector === undefined ? this.#json : select(this.#json, String(selector));
   }
@@ -294,10 +297,10 @@ function timingsOf(exchange: Exchange | null): object {
 }
 
 /** V8 quotes the body in some messages. That part is left out, because exceptions are counted by their message. */
-function jsonErrorOf(text: string, error: Error): Error {
-  const position = Number(/position (\d+)/.exec(error.message)?.[1] ?? 0);
+function jsonErrorOf(text: string, message: string): Error {
+  const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
   const lines = text.slice(0, position + 1).split("\n");
-  const flaw = error.message.replace(/(?:, (?:\.\.\.)?"| (?:in JSON )?at position).*$/s, "");
+  const flaw = message.replace(/(?:, (?:\.\.\.)?"| (?:in JSON )?at position).*$/s, "");
   const place = `line ${lines.length}, character ${lines.at(-1)!.length}`;
   return new Error(`cannot parse json due to an error at ${place} , error: ${flaw}`);
 }
