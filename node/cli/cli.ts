@@ -61,6 +61,11 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(
   Object.values(COMMAND_SPECS).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
 );
 
+/** An option that is only ever a flag has no variable. */
+const VARIABLE_NAMES = Object.values(COMMAND_SPECS).flatMap(({ options }) =>
+  options.filter((spec) => !("flagOnly" in spec && spec.flagOnly)).map((spec) => spec.name),
+);
+
 /** Runs one command line, given without the program name. Resolves to the exit code and never rejects. */
 export async function cli(argv: readonly string[], bare: Io): Promise<number> {
   const io: Io = {
@@ -79,7 +84,7 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
       io.stdout.write(`${version()}\n`);
       return EXIT.pass;
     }
-    for (const warning of unknownVariables(io.env, OPTION_NAMES)) io.stderr.write(`warning: ${printable(warning)}\n`);
+    for (const warning of unknownVariables(io.env, VARIABLE_NAMES)) io.stderr.write(`warning: ${printable(warning)}\n`);
     if (Object.hasOwn(PEERS, name)) return await (await PEERS[name]!()).command(rest, io);
     if (!Object.hasOwn(COMMAND_SPECS, name)) throw unknownCommand(name);
     const command = (): Promise<number> => dispatch(name as CommandName, rest, io);

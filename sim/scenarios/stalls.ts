@@ -70,6 +70,7 @@ export const STALLS: readonly Scenario[] = [
       { atS: [13, 16.5], fault: { kind: "leave", who: { part: 0.4 } } },
     ]),
     minAgents: 2,
+    seconds: 31,
   },
   sigstop(3, []),
   sigstop(6, []),

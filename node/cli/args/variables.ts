@@ -6,24 +6,13 @@ import { variableOf } from "./options.ts";
 const PREFIX = "LOADSWARM_";
 
 /** These variables are no options. The program, its launcher, the example CI jobs or the project's tests read them. */
-const OTHERS = [
-  "config",
-  "token",
-  "debug",
-  "library",
-  "python",
-  "runtime",
-  "package",
-  "package-url",
-  "bench",
-  "kubernetes-tools",
-];
+const OTHERS = ["config", "token", "debug", "library", "python", "runtime", "package", "bench"];
 
 /** Kubernetes sets these in every pod for each Service whose name is or begins with `loadswarm`. */
 const OF_SERVICE = /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:ADDR|PORT|PROTO))?$/;
 const SERVICE_URL = /^(?:tcp|udp|sctp):\/\//;
 
-/** Returns a warning for each unknown variable. `options` has the names of the options of all commands. */
+/** Returns a warning for each unknown variable. `options` has the names of the options that have a variable. */
 export function unknownVariables(
   env: Readonly<Record<string, string | undefined>>,
   options: Iterable<string>,
@@ -36,7 +25,7 @@ export function unknownVariables(
     if (name.startsWith(PREFIX) && known.includes(rest)) return [];
     if (OF_SERVICE.test(name) || (name.endsWith("_PORT") && SERVICE_URL.test(value))) return [];
     const near = nearest(rest, known);
-    const hint = near === null ? "no command has such an option" : `did you mean ${PREFIX}${near}?`;
+    const hint = near === null ? "no command reads it" : `did you mean ${PREFIX}${near}?`;
     return [`the variable ${name} is ignored; ${hint}`];
   });
 }

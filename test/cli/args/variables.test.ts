@@ -11,7 +11,7 @@ test("an unknown variable is named with the nearest option, and without its valu
     await warningsFor({ LOADSWARM_RAET: "5", LOADSWARM_API_TOKENFILE: "x", LOADSWARM_XYZZY: "hunter2" }),
     "warning: the variable LOADSWARM_RAET is ignored; did you mean LOADSWARM_RATE?\n" +
       "warning: the variable LOADSWARM_API_TOKENFILE is ignored; did you mean LOADSWARM_API_TOKEN_FILE?\n" +
-      "warning: the variable LOADSWARM_XYZZY is ignored; no command has such an option\n",
+      "warning: the variable LOADSWARM_XYZZY is ignored; no command reads it\n",
   );
   assert.match(await warningsFor({ LOADSWARM_PORT: "7480" }), /LOADSWARM_PORT is ignored/);
 });
