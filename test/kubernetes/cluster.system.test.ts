@@ -245,7 +245,9 @@ async function silentNode(t: TestContext): Promise<void> {
   const reconnect = () => silent[0] && bed.cluster.reconnect(silent[0].node);
   const { code, stdout, stderr, summary, hits } = await bed.during(agents, change).finally(reconnect);
   const { scheduled, started, lost } = summary.iterations;
-  t.diagnostic(`The target received ${hits.length} of ${scheduled} requests, and ${lost} count as lost.`);
+  t.diagnostic(
+    `The target received ${hits.length} of ${scheduled} requests. ${started} count as started, and ${lost} as lost.`,
+  );
   assert.match(stderr, /continuing with pod/);
   assert.match(stdout, new RegExp(`scheduled ${scheduled} = started ${started} .* lost ${lost}`));
   assert.deepEqual(

@@ -134,11 +134,11 @@ export class Cluster {
 
   /** Drops all packets to and from a node. No connection is closed, as after a power loss. */
   async silence(node: string): Promise<void> {
-    await this.run(`ip link set ${node} nomaster`);
+    await this.run(`ip link set ${node} down`);
   }
 
   async reconnect(node: string): Promise<void> {
-    await this.run(`ip link set ${node} master nodes`);
+    await this.run(`ip link set ${node} up`);
   }
 
   /** Ends the cluster, and resolves when its processes, cgroups and files are gone. */

@@ -16,9 +16,10 @@ enter_cgroup() {
 start() { "$@" &>"logs/$1.log" & }
 enter_cgroup control-plane
 
+# Without a hardware address of its own, the bridge would take that of a node, and change it as nodes are added.
 ip -batch - <<END
 link set lo up
-link add nodes up type bridge
+link add nodes address 02:00:00:00:00:01 up type bridge
 address add $ADDRESS/24 dev nodes
 END
 echo 1 >/proc/sys/net/ipv4/ip_forward
