@@ -81,10 +81,10 @@ export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
 export const PROTOS_LEAD_MS = 300;
 
 /**
- * A run takes about 45 ms from its decision to its first request, and 100 ms with a cold compile cache. With less lead
- * time than that, its first arrivals are late.
+ * A run takes under 20 ms from its decision to its first request, because its threads have loaded their code by then.
+ * The rest is for a slower or busy machine, where the first arrivals would be late.
  */
-export const ARRIVALS_LEAD_MS = 120;
+export const ARRIVALS_LEAD_MS = 70;
 
 /**
  * An unreserved tag value, such as a failure's reason or a rendered variable, is cut to this many characters. A larger
