@@ -57,7 +57,7 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
     goals: { k6: 8 },
     timeFactor: 2,
   },
-  "script-given": { title: "The script of --script", port: "plain", goals: { k6: 8 }, timeFactor: 2 },
+  "script-given": { title: "A stranger's k6 script", port: "plain", goals: { k6: 8 }, timeFactor: 2 },
   locustfile: { title: "Our locustfile with FastHttpUser", port: "plain", goals: { locust: 0.9 } },
   "artillery-file": { title: "Our Artillery file with a processor", port: "plain", goals: { artillery: 5 } },
 };

@@ -235,6 +235,15 @@ describe("the network policy", { skip }, () => {
 });
 
 describe("scaling", { skip }, () => {
+  it("a rollout replaces at most a tenth of the agents at a time", () => {
+    const workloads = ["daemonset", "deployment"].flatMap((name) => objects(`overlays/${name}`));
+    const strategies = workloads.flatMap(({ spec }) => spec?.updateStrategy ?? spec?.strategy ?? []);
+    assert.deepEqual(
+      strategies.map(({ rollingUpdate }) => rollingUpdate.maxUnavailable),
+      ["10%", "10%", "10%"],
+    );
+  });
+
   it("the DaemonSet has a Deployment of the same swarm beside it, with no replicas", () => {
     const all = objects("overlays/daemonset");
     assert.equal(find(all, "Deployment/loadswarm-extra")["spec"].replicas, 0);

@@ -98,6 +98,9 @@ export async function runUnderLocust(python, args, env = {}) {
     cwd: FILES,
     env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "pipe"],
+    // Locust 1.1 now and then waits for ever after its runner has quit. Ctrl-C gives its usual report and exit code.
+    timeout: 60_000,
+    killSignal: "SIGINT",
   });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (output += chunk));
