@@ -52,7 +52,8 @@ test("no summary, response of the API, stored run, log or transcript has a key",
   );
   const state = join(folder, "state");
   mkdirSync(state);
-  const flags = "agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --log-level trace --json --state-dir";
+  const flags =
+    "agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --log-level trace --json --history-runs 9 --state-dir";
   const agent = spawn(PROGRAM, [...flags.split(" "), state]);
   t.after(() => agent.kill("SIGKILL"));
   const outputs = { log: "" };
