@@ -1,7 +1,7 @@
 // Defines the JSON result of a comparison and computes the figures that follow from it.
 
 import type { Pacing } from "./pacing.ts";
-import type { Workload } from "./workloads.ts";
+import { DESCRIPTIONS, type Workload } from "./workloads.ts";
 
 export interface Sample {
   readonly round: number;
@@ -97,7 +97,7 @@ export function figuresOf({ samples, settings }: Comparison, workload: Workload)
       steadyRatio: tool === OURS ? Number.NaN : median(ratiosOf(steadyOf)),
       userMicros: of((one) => (one.userSeconds * 1e6) / one.requests),
       systemMicros: of((one) => (one.systemSeconds * 1e6) / one.requests),
-      perSecond: of((one) => one.requests / settings.seconds),
+      perSecond: of((one) => one.requests / (settings.seconds * (DESCRIPTIONS[workload].timeFactor ?? 1))),
       peakMB: of((one) => one.peakMB),
       pacing: paced.length === 0 ? null : medianPacing(paced),
       rounds: all.length,
