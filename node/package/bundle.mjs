@@ -42,6 +42,8 @@ const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-s
  */
 const MODULES_WITH_HOT_CONSTANTS = new Set(["node/load/session/json-scanner.ts"]);
 
+const STAND_IN = ".stand-in.cjs";
+
 /** @param {string} file */
 const inPackage = (file) => relative(PACKAGE, file).replaceAll(sep, "/");
 
@@ -111,11 +113,12 @@ const program = {
       // `require` cannot find a package that names its files only for `import`, but it can load the file.
       const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
       if (found.errors.length > 0) throw new Error(`the package ${path} is missing`);
-      return { path: `./${inPackage(found.path)}`, namespace: "required" };
+      // The bundler would take a path that ends in `.mjs` for an ES module, but what stands in for it is CommonJS.
+      return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "required" };
     });
     // An import statement would move to the top of the bundle, where it would load what most runs never use.
     bundler.onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
-      contents: `module.exports = bundledRequire(${JSON.stringify(path)});`,
+      contents: `module.exports = bundledRequire(${JSON.stringify(path.replace(STAND_IN, ""))});`,
     }));
     // Each name becomes a variable, which is quicker to create and to read than the getter that esbuild would use.
     bundler.onLoad({ filter: /^/, namespace: "builtin" }, ({ path }) => {
@@ -179,7 +182,12 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
     return file;
   });
   const read = Object.keys(metafile.inputs).filter((input) => !/^(required|builtin):[^.]/.test(input));
-  return [...written, ...["package.json", ...read].map((input) => resolve(PACKAGE, input.replace(/^required:/, "")))];
+  return [
+    ...written,
+    ...["package.json", ...read].map((input) =>
+      resolve(PACKAGE, input.replace(/^required:/, "").replace(STAND_IN, "")),
+    ),
+  ];
 }
 
 /**

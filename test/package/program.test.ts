@@ -86,6 +86,14 @@ it("names the source file and its line in a stack trace", (t) => {
   assert.match(start(), /at .*fail.* \(file:.*\/loadswarm\/node\/fail\.ts:4\)\n.*\/loadswarm\/node\/main\.ts:3\b/);
 });
 
+it("loads a package whose file ends in .mjs", (t) => {
+  const { write, main, start } = installation(t);
+  write("modern/package.json", '{"exports":{"import":"./index.mjs"}}');
+  write("modern/index.mjs", 'export const name = "modern";');
+  main('import { name } from "modern";\nprocess.stdout.write(name);');
+  assert.equal(start(), "modern");
+});
+
 it("says which package is missing", (t) => {
   const { at, start } = installation(t);
   rmSync(at("word"), { recursive: true });
