@@ -68,7 +68,7 @@ const LAYERS: Record<string, string[]> = {
     "executors",
     "artillery",
     "flow script",
-    "session",
+    "javascript session",
     "data protocols recording",
     "base",
     ".",

@@ -7,7 +7,7 @@ import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import { ARTILLERY_VERSION } from "../../plan/artillery.ts";
 import type { LogLine } from "../base/resources.ts";
-import { hardenRealm } from "../script/program/hardening.ts";
+import { hardenRealm } from "../javascript/hardening.ts";
 import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
 

@@ -2,8 +2,8 @@
 
 import { artilleryErrorCode } from "../../plan/artillery.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import { decoded } from "../javascript/decoding.ts";
 import { isRedirect, redirected } from "../protocols/http/redirect.ts";
-import { decoded } from "../script/http/decoding.ts";
 import type { Step } from "./test.ts";
 import { Failure, type User } from "./user.ts";
 

@@ -3,13 +3,13 @@
 import { PHASES } from "../../../metrics/results.ts";
 import { INTERNAL_PREFIX, REQUESTS } from "../../../metrics/series/series.ts";
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../base/driver.ts";
+import { decoded } from "../../javascript/decoding.ts";
 import { NO_EVALUATION } from "../../session/evaluation.ts";
 import { StepFailures } from "../../session/failures.ts";
 import { reservedTags, seriesKey } from "../../session/keys.ts";
 import { Operation } from "../../session/operation.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";
-import { decoded } from "./decoding.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";

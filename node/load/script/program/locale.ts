@@ -11,8 +11,12 @@ const DATE_FORMATS: Readonly<Record<string, (date: Date) => string>> = {
   toLocaleTimeString: timeOf,
 };
 
-/** Changes this thread for good. */
+let areDropped = false;
+
+/** Changes this thread for good, so it acts only in a sandbox process. */
 export function dropLocales(): void {
+  if (areDropped || process.permission === undefined) return;
+  areDropped = true;
   for (const [name, format] of Object.entries(DATE_FORMATS)) {
     Reflect.set(Date.prototype, name, function (this: Date): string {
       return Number.isNaN(this.getTime()) ? "Invalid Date" : format(this);

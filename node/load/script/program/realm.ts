@@ -1,9 +1,10 @@
 // Evaluates a bundle so that it reaches the standard objects of JavaScript and nothing else of this process.
 
 import { compileFunction } from "node:vm";
+import { hardenRealm } from "../../javascript/hardening.ts";
 import type { VuHost } from "../contract.ts";
 import { codeMakersOf, scopeOf } from "./generated-code.ts";
-import { hardenRealm } from "./hardening.ts";
+import { dropLocales } from "./locale.ts";
 
 const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
   EvalError Float32Array Float64Array Infinity Int16Array Int32Array Int8Array Iterator JSON Map Math NaN Number Object
@@ -47,6 +48,7 @@ const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
  */
 export function evaluator(code: string, filename: string): (globals?: Record<string, unknown>) => unknown {
   hardenRealm();
+  dropLocales();
   const body = `"use strict";\n${code}\n`;
   // The body must parse on its own, or it could close the function around it and continue outside of the scope.
   compileFunction(body, [], { filename, lineOffset: -1 });

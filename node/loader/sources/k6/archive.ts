@@ -8,8 +8,8 @@ import { packTar, unpackTar } from "modern-tar";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import type { CompiledScript, compileScript } from "../../../script/compile/compile.ts";
-import type { Variables } from "../../../script/options/environment.ts";
 import type { Entries } from "../../../script/options/values.ts";
+import type { Variables } from "../../options/environment.ts";
 import { archivedPath } from "./archive-paths.ts";
 import { moduleExporting } from "./remote-script.ts";
 

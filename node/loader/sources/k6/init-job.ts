@@ -8,7 +8,7 @@ import type { JobHost } from "../../../load/sandbox/job.ts";
 import type { Bundle } from "../../../load/script/contract.ts";
 import { type Inspection, inspectScript } from "../../../load/script/inspect.ts";
 import { limitedLog } from "../../../load/threads/log.ts";
-import { type Variables, watchedEnv } from "../../../script/options/environment.ts";
+import { type Variables, watchedEnv } from "../../options/environment.ts";
 
 export interface InitInput {
   readonly bundle: Bundle;

@@ -8,15 +8,9 @@ import type { CompiledScript } from "../../../script/compile/compile.ts";
 import type { FetchUrl } from "../../../script/compile/imports.ts";
 import { combineOptions, type OptionSources, type Warn } from "../../../script/options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "../../../script/options/document.ts";
-import {
-  picked,
-  systemVariables,
-  usesOf,
-  type Variables,
-  OF_ONE_MACHINE,
-} from "../../../script/options/environment.ts";
 import { OptionError } from "../../../script/options/values.ts";
 import type { LoadedPlan } from "../../files/plan-file.ts";
+import { picked, systemVariables, usesOf, type Variables, OF_ONE_MACHINE } from "../../options/environment.ts";
 import type { ScriptFlags } from "../../options/script-options.ts";
 import type { Context } from "../../source.ts";
 import type { UnpackedArchive } from "./archive.ts";

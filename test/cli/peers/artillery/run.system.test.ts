@@ -61,6 +61,18 @@ describe("a processor", { concurrency: 2 }, () => {
       if (i > 0) assert.match(out, new RegExp(`^ +${name}\\n +✗[^✗]*?hooks\\.js:${i + 1}:`, "m"));
   });
 
+  it("formats dates and numbers by their locale, which a script of k6 cannot", async () => {
+    const code = `exports.format = async ({ vars }) => {
+      const date = new Date(2026, 0, 31, 13, 5);
+      const texts = [date.toLocaleDateString("en-GB"), date.toLocaleTimeString("fi"), date.toLocaleString("de-DE")];
+      vars.text = encodeURIComponent([...texts, ...[1234.5, 1234n].map((n) => n.toLocaleString("de-DE"))].join("|"));
+    };`;
+    const phases = [{ duration: 1, arrivalCount: 1 }];
+    const test = await prepare({ "hooks.js": code }, [calling("format", "/{{ text }}")], { phases });
+    await test.run("--workers", "1");
+    assert.deepEqual(test.urls.map(decodeURIComponent), ["/31/01/2026|13.05.00|31.1.2026, 13:05:00|1.234,5|1.234"]);
+  });
+
   it("runs without a function that it lacks, which is named with its line", async () => {
     const loop = { loop: [{ get: { url: "/round", beforeRequest: "sign" } }], count: 2, whileTrue: "more" };
     const scenarios = [{ flow: [{ function: "sign" }, loop] }];

@@ -6,7 +6,7 @@ import { Processor } from "../../../../load/artillery/processor.ts";
 import type { LogLine } from "../../../../load/base/resources.ts";
 import type { JobHost } from "../../../../load/sandbox/job.ts";
 import { limitedLog } from "../../../../load/threads/log.ts";
-import { type Variables, watchedEnv } from "../../../../script/options/environment.ts";
+import { type Variables, watchedEnv } from "../../../options/environment.ts";
 
 export interface InitInput {
   readonly processor: CompiledProcessor;

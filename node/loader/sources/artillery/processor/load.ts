@@ -11,18 +11,12 @@ import { parsePlan } from "../../../../plan/parse.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
-import {
-  OF_ONE_MACHINE,
-  picked,
-  systemVariables,
-  usesOf,
-  type Variables,
-} from "../../../../script/options/environment.ts";
 import { mediaTypeOf } from "../../../convert/http.ts";
 import { filled } from "../../../convert/plan-text.ts";
 import { withBlobs } from "../../../files/blobs.ts";
 import type { LoadedPlan } from "../../../files/plan-file.ts";
 import type { ArtilleryFlags } from "../../../options/artillery-options.ts";
+import { OF_ONE_MACHINE, picked, systemVariables, usesOf, type Variables } from "../../../options/environment.ts";
 import type { Context } from "../../../source.ts";
 import { errorOf, originOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";

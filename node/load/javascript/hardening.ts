@@ -3,7 +3,6 @@
 // whole thread, the load engine included.
 
 import { EventEmitter } from "node:events";
-import { dropLocales } from "./locale.ts";
 
 let isHardened = false;
 
@@ -11,7 +10,6 @@ let isHardened = false;
 export function hardenRealm(): void {
   if (isHardened || process.permission === undefined) return;
   isHardened = true;
-  dropLocales();
   // A hook for stack traces is handed the receivers of other code's frames.
   const hook: unknown = Reflect.get(Error, "prepareStackTrace");
   Object.defineProperty(Error, "prepareStackTrace", { get: () => hook, set: () => {}, configurable: false });

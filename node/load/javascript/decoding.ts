@@ -1,7 +1,7 @@
-// Decompresses the body of a script's response. Unlike a flow's checks, k6 treats a corrupt body as an error.
+// Decompresses the body of a response for JavaScript. Unlike a flow, k6 and Artillery treat a corrupt body as an error.
 
 import { brotliDecompressSync, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../limits.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 
