@@ -17,5 +17,9 @@ it("all code is formatted (`npm run format` does that)", () => assertPasses("oxf
 it("all code passes the linter, tests included", () => assertPasses("oxlint/bin/oxlint", "--quiet", "."));
 
 it("the source passes the type checker", () => {
-  for (const project of [".", "node/console"]) assertPasses("typescript/bin/tsc", "-p", project);
+  // Only what a change can affect is checked again, and on one thread, because several repeat each other's work.
+  for (const [name, project] of Object.entries({ root: ".", console: "node/console" })) {
+    const cache = ["--incremental", "--tsBuildInfoFile", `node_modules/.cache/${name}.tsbuildinfo`];
+    assertPasses("typescript/bin/tsc", "-p", project, "--singleThreaded", ...cache);
+  }
 });
