@@ -1,17 +1,16 @@
-// Implements `npm test` and, with `--system [GROUP...]`, `npm run test:system`. Most tests wait for real timers and
+// Implements `npm test` and, with `--system`, `npm run test:system`. Most tests wait for real timers and
 // leave the cores idle, so the tests that only compute run beside them at the lowest priority. No test is run twice.
-// Other options, written as `--name=value`, are passed on to `node --test`.
+// Arguments name files, folders or groups. Other options, written as `--name=value`, are passed on to `node --test`.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { constants, setPriority, tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { text } from "node:stream/consumers";
+import { constants, setPriority } from "node:os";
+import { relative, resolve } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { PRIVATE_FOLDERS } from "../support/cli.ts";
 import { groupOf, type Schedule, scheduleOf, testFiles } from "./files.ts";
-import type { Outcome } from "./reporter.ts";
+import { Results } from "./results.ts";
 
 /** How many files run at a time. A system test starts several processes, so more of them would starve two cores. */
 const CONCURRENCY = {
@@ -28,17 +27,24 @@ const bySchedule = Object.groupBy(chosenFiles(args.filter((arg) => !arg.startsWi
 
 // The compile cache saves each test process from stripping the types of the same modules again.
 const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve("node_modules/.cache/node") };
-const folder = mkdtempSync(join(tmpdir(), "loadswarm-test-outcomes-"));
+const results = new Results();
 
 function chosenFiles(names: string[]): string[] {
   const files = testFiles(suite);
-  if (names.length === 0) return files;
-  if (suite === "quick")
-    refuse("The quick suite has no groups. Use `npm run test:system -- GROUP` or `node --test FILE`.");
-  const groups = [...new Set(files.map(groupOf))].sort();
-  const unknown = names.find((name) => !groups.includes(name));
-  if (unknown !== undefined) refuse(`There is no group "${unknown}". The groups are: ${groups.join(", ")}.`);
-  return files.filter((file) => names.includes(groupOf(file)));
+  return names.length === 0 ? files : [...new Set(names.flatMap((name) => filesNamed(name, files)))].sort();
+}
+
+/** A group or a folder stands for its files in this suite. A file runs whichever suite it belongs to. */
+function filesNamed(name: string, files: string[]): string[] {
+  const ofGroup = suite === "system" ? files.filter((file) => groupOf(file) === name) : [];
+  if (ofGroup.length > 0) return ofGroup;
+  // npm starts a script in the repository's root, and says in this variable where the user was.
+  const path = relative(".", resolve(process.env.INIT_CWD ?? ".", name));
+  if ([...testFiles("quick"), ...testFiles("system")].includes(path)) return [path];
+  const inFolder = files.filter((file) => path === "" || file.startsWith(`${path}/`));
+  if (inFolder.length > 0) return inFolder;
+  if (suite === "quick" || name.includes("/")) refuse(`"${name}" is no test file, and no folder with ${suite} tests.`);
+  refuse(`There is no group "${name}". The groups are: ${[...new Set(files.map(groupOf))].sort().join(", ")}.`);
 }
 
 function refuse(message: string): never {
@@ -46,44 +52,31 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-/** Runs the files of one schedule. The output of background tests is held back, so that it does not mix with the rest. */
-async function run(schedule: Schedule): Promise<{ outcomes: Outcome[]; heldOutput: string }> {
+async function run(schedule: Schedule): Promise<void> {
   const files = bySchedule[schedule];
-  if (files === undefined) return { outcomes: [], heldOutput: "" };
-  const list = join(folder, `${schedule}.jsonl`);
-  const command = [
-    "--test",
-    `--test-concurrency=${CONCURRENCY[suite][schedule]}`,
-    "--test-reporter=spec",
-    "--test-reporter-destination=stdout",
-    `--test-reporter=${REPORTER}`,
-    `--test-reporter-destination=${list}`,
-    ...options,
-    ...files,
-  ];
-  const isBackground = schedule === "background";
-  const child = spawn(process.execPath, command, {
-    stdio: ["ignore", isBackground ? "pipe" : "inherit", "inherit"],
+  if (files === undefined) return;
+  const flags = ["--test", `--test-concurrency=${CONCURRENCY[suite][schedule]}`, `--test-reporter=${REPORTER}`];
+  const child = spawn(process.execPath, [...flags, ...options, ...files], {
+    stdio: ["ignore", "pipe", "inherit"],
     env,
   });
-  if (isBackground) setPriority(child.pid, constants.priority.PRIORITY_LOW);
-  const [[code], heldOutput] = await Promise.all([once(child, "exit"), isBackground ? text(child.stdout) : ""]);
-  const lines = existsSync(list) ? readFileSync(list, "utf8").split("\n").filter(Boolean) : [];
-  const outcomes: Outcome[] = lines.map((line) => JSON.parse(line));
-  if (code !== 0 && !outcomes.some(({ status }) => status === "failed"))
-    outcomes.push({ status: "failed", file: "node --test", name: schedule, message: "It failed and named no test." });
-  return { outcomes, heldOutput };
+  if (schedule === "background") setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  process.once("exit", () => child.kill());
+  createInterface(child.stdout).on("line", (line) => results.add(JSON.parse(line)));
+  const [code] = await once(child, "close");
+  if (code !== 0 && !results.hasFailed)
+    results.add({ type: "failed", file: "node --test", name: schedule, message: "It failed and named no test." });
 }
 
-const background = run("background");
-const results = [await run("alone"), await run("shared"), await background];
-rmSync(folder, { recursive: true });
-for (const { heldOutput } of results) process.stdout.write(heldOutput);
+// A suite that hangs is ended by a signal, and should then say where it was.
+for (const signal of ["SIGINT", "SIGTERM"] as const)
+  process.once(signal, () => {
+    results.add({ type: "failed", file: "node --test", name: suite, message: `The suite was ended by ${signal}.` });
+    results.print();
+    process.exit(128 + constants.signals[signal]);
+  });
 
-const outcomes = results.flatMap((result) => result.outcomes);
-const { passed = [], failed = [], skipped = [] } = Object.groupBy(outcomes, ({ status }) => status);
-// The failures come last because a CI system may keep only the end of the output.
-if (failed.length > 0) console.log("\nThese tests failed:");
-for (const { file, name, message } of failed) console.log(`- ${file}: ${name}\n${message.replace(/^/gm, "    ")}`);
-console.log(`\n${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`);
-process.exitCode = failed.length > 0 ? 1 : 0;
+console.log(`Running ${Object.values(bySchedule).flat().length} test files. Each dot is one that has passed.`);
+await Promise.all([run("background"), run("alone").then(() => run("shared"))]);
+results.print();
+process.exitCode = results.hasFailed ? 1 : 0;

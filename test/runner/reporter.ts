@@ -1,32 +1,53 @@
-// A reporter for `node --test` that writes the outcome of each test as one line of JSON, which main.ts adds up.
+// A reporter for `node --test` that writes what main.ts needs to know as one line of JSON for each event.
 
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 import type { TestEvent } from "node:test/reporters";
+import { inspect } from "node:util";
 
-const MAX_MESSAGE_LENGTH = 1000;
+/** This is enough for the difference between two summaries. `node --test FILE` prints everything. */
+const MAX_MESSAGE_LENGTH = 3000;
+const MAX_STACK_FRAMES = 3;
 
-export interface Outcome {
-  readonly status: "passed" | "failed" | "skipped";
-  readonly file: string;
-  readonly name: string;
-  readonly message?: string;
-}
+export type Report = { readonly file: string } & (
+  | { readonly type: "passed" | "failed" | "skipped"; readonly name: string; readonly message?: string }
+  | { readonly type: "output"; readonly message: string }
+  | { readonly type: "started" }
+  | { readonly type: "ended"; readonly durationMs: number; readonly hasPassed: boolean }
+);
 
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
-    const outcome = outcomeOf(event);
-    if (outcome !== undefined) yield `${JSON.stringify(outcome)}\n`;
+    const found = reportOf(event);
+    if (found !== undefined) yield `${JSON.stringify(found)}\n`;
   }
 }
 
-function outcomeOf({ type, data }: TestEvent): Outcome | undefined {
+function reportOf({ type, data }: TestEvent): Report | undefined {
+  const path = data?.entryFile ?? data?.file;
+  if (path === undefined) return undefined;
+  const file = relative(".", path);
+  if (type === "test:stdout" || type === "test:stderr") return { type: "output", file, message: data.message };
+  if (type === "test:diagnostic") return { type: "output", file, message: `${data.message}\n` };
+  // Node treats each file as a test that has the file's name.
+  const isFile = data.name !== undefined && resolve(data.name) === resolve(file);
+  if (type === "test:dequeue" && isFile) return { type: "started", file };
+  if (type === "test:complete" && isFile)
+    return { type: "ended", file, durationMs: data.details.duration_ms, hasPassed: data.details.passed };
   if (type !== "test:pass" && type !== "test:fail") return undefined;
-  const test = { file: relative(".", data.entryFile ?? data.file), name: data.name };
+  const test = { file, name: data.name };
   // Node does not look into a skipped suite, so it counts as one test.
-  if (data.skip || data.todo) return { status: "skipped", ...test };
-  if (type === "test:pass") return data.details.type === "suite" ? undefined : { status: "passed", ...test };
-  const { cause, failureType, message } = data.details.error;
+  const reason = data.skip || data.todo;
+  if (reason) return { type: "skipped", ...test, message: reason === true ? "no reason is given" : reason };
+  if (type === "test:pass") return data.details.type === "suite" ? undefined : { type: "passed", ...test };
   // A suite that failed only through its tests adds nothing to them.
-  if (failureType === "subtestsFailed") return undefined;
-  return { status: "failed", ...test, message: String(cause?.message ?? message).slice(0, MAX_MESSAGE_LENGTH) };
+  if (data.details.error.failureType === "subtestsFailed") return undefined;
+  return { type: "failed", ...test, message: describe(data.details.error) };
+}
+
+function describe({ cause, message }: Error): string {
+  const lines = [String(cause?.message ?? message).trimEnd()];
+  if (cause?.hint) lines.push(cause.hint);
+  if (cause?.cause) lines.push(`Caused by: ${cause.cause.message ?? inspect(cause.cause)}`);
+  const frames = String(cause?.stack).match(/(?<=^ +)at .*file:.*/gm) ?? [];
+  return [lines.join("\n").slice(0, MAX_MESSAGE_LENGTH), ...frames.slice(0, MAX_STACK_FRAMES)].join("\n");
 }

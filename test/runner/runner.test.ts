@@ -11,9 +11,9 @@ import { scheduleOf } from "./files.ts";
 
 const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 const TREE = {
-  "core/sums.test.ts": `describe("sums", () => { it("adds", () => {}); it("later", { skip: "no" }, () => {}); });`,
+  "core/sums.test.ts": `describe("sums", () => { it("adds", () => console.log("noise")); it("later", { skip: "no" }, () => {}); });`,
   "api/bad.test.ts": `it("breaks", () => { fs.appendFileSync("attempts", "x"); throw new Error("on purpose"); });`,
-  "api/crash.test.ts": `process.exit(3);`,
+  "api/crash.test.ts": `console.error("last words"); process.exit(3);`,
   "new/one.system.test.ts": `it("is new", () => {});`,
   "integration/console/page.system.test.ts": `// Schedule: alone\nit("shows a page", () => {});`,
   "chaos/kill.system.test.ts": `it("kills", () => {});`,
@@ -29,21 +29,29 @@ for (const [name, body] of Object.entries(TREE)) {
 }
 
 // `node --test` runs no files if this variable says that it is itself inside a test.
-const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+const env = { ...process.env, NODE_TEST_CONTEXT: undefined, INIT_CWD: undefined };
 const run = (...args) => spawnSync(process.execPath, [MAIN, ...args], { cwd, env, encoding: "utf8" });
 
 it("runs each quick test once, and ends with the failures and the counts", () => {
   const { status, stdout } = run();
   const end = stdout.slice(stdout.indexOf("These tests failed:"));
-  assert.match(end, /- test\/api\/bad\.test\.ts: breaks\n {4}on purpose\n- test\/api\/crash\.test\.ts/);
+  assert.match(end, /- test\/api\/bad\.test\.ts: breaks\n {4}on purpose\n {4}at .*bad\.test\.ts:3:/);
+  assert.match(end, /- test\/api\/crash\.test\.ts[^]* {4}last words\n/);
   assert.match(end, /\n1 passed, 2 failed, 1 skipped\n$/);
   assert.deepEqual([status, readFileSync(join(cwd, "attempts"), "utf8")], [1, "x"]);
 });
 
 it("runs the system tests of the named groups, which their folders give", () => {
   const { status, stdout } = run("--system", "new", "browser");
-  assert.match(stdout, /shows a page[^]*is new[^]*\n2 passed, 0 failed, 0 skipped\n$/);
-  assert.equal(status, 0);
+  assert.match(stdout, /\n\.\.\n[^]*\n2 passed, 0 failed, 0 skipped\n$/);
+  assert.deepEqual([status, stdout.match(/\w+(?=\.system)/g).sort()], [0, ["one", "page"]]);
+});
+
+it("runs the named files and folders, and prints the skips but nothing about a test that passed", () => {
+  const { status, stdout } = run("test/core/", "./test/chaos/kill.system.test.ts");
+  assert.match(stdout, /\n- test\/core\/sums\.test\.ts: no \(later\)\n\n2 passed, 0 failed, 1 skipped\n$/);
+  assert.doesNotMatch(stdout, /adds|noise/);
+  assert.deepEqual([status, run("test/cor").status], [0, 2]);
 });
 
 it("refuses an unknown group or schedule", () => {
