@@ -8,7 +8,7 @@ import { unpacked } from "../common/packed-json.ts";
 import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
-import { phaseTimeoutMs } from "../core/runs/phase-record.ts";
+import { needsPreparation, phaseTimeoutMs } from "../core/runs/phase-record.ts";
 import { runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
@@ -250,15 +250,15 @@ export class Agent {
     if (!parsed.ok) return parsed;
     const faults = [...notRunnable(parsed.plan), ...this.#forbidden(parsed.plan)];
     if (faults.length > 0) return { ok: false, faults };
-    const { features, ...required } = requiredLevel(parsed.plan, parsed.document);
-    const level = required.level === 0 ? undefined : required.level;
+    const { level, features } = requiredLevel(parsed.plan);
     if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
       return { ok: false, faults: [TOO_LARGE] };
     const warnings = [...parsed.warnings, ...this.#overVuLimit(parsed.plan)];
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, this.#operators, this.#clock.nowMs(), this.#startLeadMs);
-    const unready = level === undefined ? [] : await (await this.support()).preparations.beforePublishing(request);
+    const hasNeeds = needsPreparation({ ...parsed, level });
+    const unready = hasNeeds ? await (await this.support()).preparations.beforePublishing(request) : [];
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
     // Copying and loading have taken time, and the permit must still cover the whole run.
@@ -283,7 +283,7 @@ export class Agent {
         phaseTimeoutMs(parsed.plan, "setup") === null ? 0 : LEAD_AFTER_SETUP_MS,
       ),
       needsQuorum: true,
-      ...(level === undefined ? {} : { level }),
+      level,
       ...(permit === null ? {} : { permit }),
     });
     if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");

@@ -43,7 +43,7 @@ export async function publishAtStart(
   { plan, document }: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
-  const { level } = requiredLevel(plan, document);
+  const { level } = requiredLevel(plan);
   const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
   const shouldPublish = () => {
     const members = agent.members();

@@ -19,8 +19,11 @@ const MAX_NAMED = 10;
 /** Creates the error for a plan whose `features` the agents with these names do not know. */
 export function needsUpgrade(features: readonly string[], names: readonly string[]): Diagnostic {
   const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
+  const upgrade = `upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents)`;
   return planDiagnostic(
-    `${agents} too old for this plan, which uses ${firstOf(features)}; upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents), or remove those features`,
+    features.length === 0
+      ? `${agents} too old to share a run with this release; ${upgrade}`
+      : `${agents} too old for this plan, which uses ${firstOf(features)}; ${upgrade}, or remove those features`,
   );
 }
 

@@ -2,8 +2,6 @@
 
 import { PROTOCOLS } from "./protocols/protocols.ts";
 import type { PlannedRequest } from "./requests.ts";
-import { plannedVus } from "./schedule/vu-ids.ts";
-import { filtersOverlap } from "./syntax/topic-filter.ts";
 import type { MessageStep, RequestStep } from "./types.ts";
 
 /** An audience is one `subscribe` step whose VUs each get every message, or all steps of a queue group. */
@@ -56,23 +54,4 @@ export function audiencesOf(planned: readonly PlannedRequest[]): Audience[] {
 /** Returns true if each VU of a step has a group that no other VU of the step has. */
 export function isGroupPerVu(group: string): boolean {
   return /\{\{\s*(?:vu|uuid)\s*\}\}/.test(group);
-}
-
-/** Names the subscriptions that an agent of release 0.2.0 would count wrongly. Each completes "The plan uses …". */
-export function* levelTwoSubscriptions(planned: readonly PlannedRequest[]): Generator<string> {
-  for (const { members, group, publishers } of audiencesOf(planned)) {
-    if (group === null || publishers.length === 0) continue;
-    const { scenario, step } = members[0]!;
-    if (members.filter((one) => one.step.url === step.url).length > 1) yield "several steps in one queue group";
-    else if (step.protocol === "nats" && isGroupPerVu(group) && plannedVus(scenario.executor) !== 1)
-      yield "a queue group for each VU";
-  }
-  const ofVersion5 = planned.filter(
-    ({ step }) => step.method === "SUBSCRIBE" && (step as MessageStep).message.settings!["version"] === 5,
-  );
-  for (const steps of Map.groupBy(ofVersion5, (one) => `${one.scenarioIndex} ${one.step.url}`).values()) {
-    const filters = [...new Set(steps.map(({ step }) => valuesOf(step)["topic"]!))];
-    if (filters.some((a, i) => filters.slice(0, i).some((b) => filtersOverlap(a, b))))
-      yield "overlapping subscriptions in MQTT 5";
-  }
 }

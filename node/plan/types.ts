@@ -33,10 +33,6 @@ export interface Plan {
   readonly env?: Readonly<Record<string, string>>;
   /** The names of the secrets that the steps use. */
   readonly secrets?: readonly string[];
-  /** Names the syntax in the plan's flows and tables that the first release does not know. It is never empty. */
-  readonly newSyntax?: readonly string[];
-  /** Names what needs agents of protocol level 2, apart from what the steps name. It is never empty. */
-  readonly levelTwo?: readonly string[];
   readonly tls?: TlsSettings;
   /** The URL of an HTTP proxy through which all HTTP requests go. It may contain secrets. */
   readonly proxy?: string;
@@ -68,8 +64,6 @@ export interface ScriptSettings {
   readonly samples?: boolean;
   /** The metrics that the init code declares. A script can record no others, as in k6. */
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
-  /** Names what the script does that needs agents of protocol level 2. */
-  readonly levelTwo?: readonly string[];
   /** The script's `options` after flags and variables were applied, under k6's names. */
   readonly options: Readonly<Record<string, unknown>>;
 }
@@ -407,10 +401,6 @@ interface Request {
   readonly awaited?: readonly Check[];
   /** The step's driver records these metrics besides those of every request. */
   readonly records?: Readonly<Record<string, CustomMetricType>>;
-  /** Names what the first release does not know of a protocol that it has. Each completes "The plan uses …". */
-  readonly newSyntax?: readonly string[];
-  /** Names what the step needs agents of protocol level 2 for. Each entry completes "The plan uses …". */
-  readonly levelTwo?: readonly string[];
 }
 
 export interface MessageSettings {
@@ -552,8 +542,6 @@ export interface Threshold {
   readonly metric: string;
   /** The tags restrict the metric, as in k6's `metric{scenario:x}`. An empty value also selects what lacks the tag. */
   readonly tags: Readonly<Record<string, string>>;
-  /** This is set if the selector has a tag or a value in quotes, which agents of the first release do not read. */
-  readonly isQuoted?: true;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;
   readonly aggregator: Aggregator;

@@ -8,8 +8,8 @@ import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusal
 import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/plan/types.ts";
 
-function planOf(minAgents: number, step = {}): PlanAtStart {
-  const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/", ...step }] };
+function planOf(minAgents: number): PlanAtStart {
+  const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
   const text = JSON.stringify({ name: "p", target: "http://127.0.0.1:9", start: { minAgents }, scenarios: { hits } });
   const parsed = parsePlan(text);
   assert.ok(parsed.ok);
@@ -64,7 +64,7 @@ describe("a plan given with --publish", () => {
         return { ok: false, faults, needsUpgrade: true };
       },
     };
-    assert.equal(await publishAtStart(agent, planOf(2, { tags: { a: "b" } }), new AbortController().signal), "p-1");
+    assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
     assert.deepEqual(errors, [{ faults }]);
     assert.match(faults[0].message, /^300 agents are too old .* uses tags; upgrade agent-100, .*-109 and 290 more /);
   });

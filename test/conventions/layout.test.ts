@@ -105,7 +105,7 @@ const LAYERS: Record<string, string[]> = {
   "node/plan": [
     "required-level.ts",
     "audiences.ts",
-    "compatibility.ts parse.ts runnable.ts secret-names.ts",
+    "parse.ts runnable.ts secret-names.ts",
     "document normalise warnings",
     "protocols",
     "requests.ts",

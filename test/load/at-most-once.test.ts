@@ -28,7 +28,7 @@ for (const [what, http] of [
     const flow = [step("/{{ iterationInTest }}")];
     const plan = planOf(target.origin, scenario(rate(400, 400, ENDLESS_MS), flow, { http }));
     const { last } = await runUntil("400 requests", () => seen.length >= 400, plan);
-    const [{ requests, failed } = assert.fail()] = last.totals.steps;
+    const [{ requests, failed } = assert.fail()] = last.byStep.steps;
     assert.equal(new Set(seen).size, seen.length);
     assert.ok(failed > 0);
     assert.ok(seen.length <= requests, `the target received ${seen.length} requests, but ${requests} are reported`);

@@ -60,8 +60,8 @@ suite("load engine", { concurrency: 3 }, () => {
     const totals = first(last);
     assert.equal(totals.scheduled, 600);
     assert.equal(totals.started, target.seen.length);
-    assert.equal(last.totals.steps[0]!.requests, target.seen.length);
-    assert.deepEqual(last.totals.status, [[200, target.seen.length]]);
+    assert.equal(last.byStep.steps[0]!.requests, target.seen.length);
+    assert.deepEqual(last.byStep.status, [[200, target.seen.length]]);
     assertUnique(numbersOf(target.seen));
     assert.ok(numbersOf(target.seen).every((k) => k >= 0 && k < 600));
     assertBalanced(snapshots);
@@ -99,9 +99,9 @@ suite("load engine", { concurrency: 3 }, () => {
     const totals = first(last);
     assert.equal(sum(last.points.map(({ started }) => started)), totals.started);
     assert.equal(sum(last.points.map(({ dropped }) => dropped)), sum(totals.dropped));
-    assert.equal(sum(last.points.map(({ requests }) => requests)), last.totals.steps[0]!.requests);
+    assert.equal(sum(last.points.map(({ requests }) => requests)), last.byStep.steps[0]!.requests);
     const durations = sum(last.points.map(({ duration }) => sketchCount(duration)));
-    assert.equal(durations, sketchCount(last.totals.steps[0]!.duration));
+    assert.equal(durations, sketchCount(last.byStep.steps[0]!.duration));
     assert.equal(sketchCount(totals.pacing), totals.started);
     assert.equal(sketchCount(totals.iterationDuration), totals.completed);
   });
@@ -269,7 +269,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.equal(totals.dropped[1]! + totals.dropped[0]!, 93);
     assert.ok(totals.dropped[1]! > 0);
     // The target received these requests, but their outcome is unknown, so they are counted separately as unanswered.
-    const { requests, failed, unanswered } = last.totals.steps[0]!;
+    const { requests, failed, unanswered } = last.byStep.steps[0]!;
     assert.deepEqual([requests, failed, unanswered], [0, 0, 7]);
     assertBalanced(snapshots);
   });
@@ -290,7 +290,7 @@ suite("load engine", { concurrency: 3 }, () => {
       [50, 20],
     );
     assert.deepEqual(
-      last.totals.steps.map(({ requests }) => requests),
+      last.byStep.steps.map(({ requests }) => requests),
       ["/a/", "/b/"].map((prefix) => target.seen.filter((url) => url.startsWith(prefix)).length),
     );
     assert.equal(last.points[0]!.started + last.points[0]!.dropped, 50);
@@ -302,7 +302,7 @@ suite("load engine", { concurrency: 3 }, () => {
     const { last, snapshots } = await run(plan, { guard: { allow: ["127.0.0.2"] } });
     const { started, scheduled } = first(last);
     assert.deepEqual(target.seen, []);
-    assert.deepEqual([scheduled, started, last.totals.steps[0]!.failed], [20, 0, 0]);
+    assert.deepEqual([scheduled, started, last.byStep.steps[0]!.failed], [20, 0, 0]);
     assert.deepEqual(last.totals.refusals, [{ member: "agent-1", target: 0 }]);
     assertBalanced(snapshots);
   });
@@ -315,7 +315,7 @@ suite("load engine", { concurrency: 3 }, () => {
     const { started } = first(last);
     assert.ok(started > 0);
     assert.deepEqual(other.seen, []);
-    assert.equal(last.totals.errors[7], 2 * started);
+    assert.equal(last.byStep.errors[7], 2 * started);
     assert.equal(target.seen.length, started);
   });
 

@@ -20,6 +20,7 @@ import {
   startTarget,
   step,
   swarmNow,
+  withSteps,
 } from "./support.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
@@ -149,9 +150,9 @@ suite("leases", { concurrency: 3 }, () => {
     engine.setClockOffset(9_999.5);
     await target.sees(20);
     engine.assign({ ...assignment, endAtMs: swarmNow() + 9_000 });
-    const { totals } = await harness.done;
+    const { totals, byStep } = withSteps(plan, await harness.done);
     assert.equal(new Set(target.seen).size, target.seen.length);
-    assert.ok(totals.steps[0]!.latency.max < 5_000, `${totals.steps[0]!.latency.max} ms`);
+    assert.ok(byStep.steps[0]!.latency.max < 5_000, `${byStep.steps[0]!.latency.max} ms`);
     assert.equal(totals.scenarios[0]!.started, target.seen.length);
   });
 

@@ -22,7 +22,7 @@ it("waiting and receiving match the target's delays, only new connections take c
     }),
   );
   const { last } = await run(planOf(target.origin, scenario(iterations(2, 10), [step("/")])));
-  const { requests, duration, waiting } = last.totals.steps[0]!;
+  const { requests, duration, waiting } = last.byStep.steps[0]!;
   const phases = named(last.totals.scenarios[0]!.phases);
   for (const sketch of [waiting, ...Object.values(phases)]) assert.equal(sketchCount(sketch), requests);
   // The target's delay can begin before the write has returned, and that part of it counts as sending.
@@ -40,7 +40,7 @@ it("a response in one chunk has zero receiving time, and every new connection ha
   await using target = await listen(onRequest((socket) => socket.write(OK)));
   const flow = [step("/")];
   const { last } = await run(planOf(target.origin, scenario(iterations(2, 10), flow, { http: { close: "close" } })));
-  const { requests } = last.totals.steps[0]!;
+  const { requests } = last.byStep.steps[0]!;
   const { connecting, receiving } = named(last.totals.scenarios[0]!.phases);
   assert.ok(requests > 0 && quantile(connecting, 0) > 0, String(connecting.min));
   assert.deepEqual([sketchCount(connecting), receiving.sum], [requests, 0]);
@@ -50,7 +50,7 @@ it("an unwritten request has no phases, and a timed-out request has a sending ph
   await using silent = await listen(createServer());
   // The timeout must leave a busy machine the time to connect and to write.
   const { last } = await run(planOf(silent.origin, scenario(iterations(3, 3), [step("/", { timeoutMs: 2_000 })])));
-  const { requests } = last.totals.steps[0]!;
+  const { requests } = last.byStep.steps[0]!;
   const timedOut = named(last.totals.scenarios[0]!.phases);
   assert.deepEqual([sketchCount(timedOut.sending), sketchCount(timedOut.receiving)], [requests, 0]);
   const gone = await listen(createServer());
@@ -64,6 +64,6 @@ it("no phases are recorded for the undici client, which does not report them", a
   const { last } = await run(
     planOf(target.origin, scenario(iterations(2, 10), [step("/")], { http: { client: "undici" } })),
   );
-  assert.equal(sketchCount(last.totals.steps[0]!.duration), last.totals.steps[0]!.requests);
+  assert.equal(sketchCount(last.byStep.steps[0]!.duration), last.byStep.steps[0]!.requests);
   assert.deepEqual(last.totals.scenarios[0]!.phases.map(sketchCount), [0, 0, 0, 0, 0]);
 });

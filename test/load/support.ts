@@ -6,9 +6,11 @@ import { monotonicMs } from "../../node/load/base/clock.ts";
 import { Gate } from "../../node/load/base/gate.ts";
 import { type EngineOptions, LoadEngine, type SpawnWorker } from "../../node/load/engine.ts";
 import type { Snapshot } from "../../node/metrics/results.ts";
+import { requestsOf } from "../../node/plan/requests.ts";
 import type { Assignment, Segment } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE, type Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, RequestStep, Plan, Scenario, Step } from "../../node/plan/types.ts";
+import { type Positional, toPositional } from "../support/positional.ts";
 import { until } from "../support/until.ts";
 
 export const ALL: Stripe = { low: 0, width: CIRCLE };
@@ -140,16 +142,21 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
   };
 }
 
+/** Adds the counts of each step and check in the order of the plan, which are easier to assert than series. */
+export function withSteps(plan: Plan, report: Snapshot): Snapshot & { byStep: Positional } {
+  return { ...report, byStep: toPositional(requestsOf(plan), report.totals.series ?? []) };
+}
+
 /** Runs a plan to its end on a new engine, starting `inMs` from now. */
 export async function run(
   plan: Plan,
   more: Partial<EngineOptions> = {},
   inMs = 300,
-): Promise<Harness & { last: Snapshot }> {
+): Promise<Harness & { last: ReturnType<typeof withSteps> }> {
   const harness = startEngine(more);
   await harness.warmUp(plan);
   harness.engine.assign(assignmentOf(plan, inMs));
-  const last = await harness.done;
+  const last = withSteps(plan, await harness.done);
   await harness.engine.close();
   return { ...harness, last };
 }
@@ -162,7 +169,7 @@ export async function runUntil(what: string, condition: () => unknown, plan: Pla
   harness.engine.assign(assignment);
   await until(what, condition);
   harness.engine.assign({ ...assignment, endAtMs: swarmNow() });
-  return { ...harness, last: await harness.done };
+  return { ...harness, last: withSteps(plan, await harness.done) };
 }
 
 /** A duration that no test waits for. */

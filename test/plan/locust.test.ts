@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { vusAt } from "../../node/plan/schedule/vu-time.ts";
@@ -32,10 +31,9 @@ it("goes on from the current users when a shape interrupts a ramp", () => {
   assert.deepEqual([durationMs(parsed.plan), ...usersAt(parsed, [2999, 3000, 4000, 5999])], [6000, 30, 10, 5, 5]);
 });
 
-it("needs its file and agents of level 2, and takes thresholds on any name", () => {
+it("needs its file, and takes thresholds on any name", () => {
   const rest = { target: "http://127.0.0.1:1/api", observe: { url: "/metrics" } };
-  const { plan, document } = parse({}, { ...rest, thresholds: { "http_reqs{name:/any}": ["count>0"] } });
-  assert.deepEqual(requiredLevel(plan, document), { level: 2, features: ["a locustfile"] });
+  const { plan } = parse({}, { ...rest, thresholds: { "http_reqs{name:/any}": ["count>0"] } });
   assert.equal(plan.observe.url, "http://127.0.0.1:1/metrics");
   assert.match(notRunnable(plan)[0].message, /refers to the file a\.py/);
 });

@@ -1,38 +1,21 @@
-// Tests which plans are kept from agents of release 0.2.0.
+// Checks which protocol level a plan needs, and which features are named for it.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
-import { flow, plan } from "./plan-text.ts";
+import { MIN_PROTOCOL_LEVEL, requiredLevel } from "../../node/plan/required-level.ts";
+import { flow } from "./plan-text.ts";
 
-function levelTwoOf(text) {
-  const parsed = parsePlan(text);
-  assert.ok(parsed.ok, JSON.stringify(parsed.faults));
-  const { level, features } = requiredLevel(parsed.plan, parsed.document);
-  return level === 2 ? features : [];
-}
+const { plan } = parsePlan(flow({ get: "/" }));
 
-const capturing = (source) => ({ get: "/", capture: { ids: source } });
-const posting = (id) => ({ post: "/", form: { a: 1, id } });
-
-it("a form field that is known to be a list needs new agents", () => {
-  for (const step of [{ set: { ids: [1] } }, capturing({ json: "$.a[*]" }), capturing({ css: "a", pick: "all" })]) {
-    assert.deepEqual(levelTwoOf(flow(step, posting("{{ ids }}"))), ["a list in a form"]);
-    assert.deepEqual(levelTwoOf(plan({ flow: [posting("{{ ids }}")] }, { setup: [step] })), ["a list in a form"]);
-    for (const text of ["{{ ids | json }}", "[{{ ids }}]"]) assert.deepEqual(levelTwoOf(flow(step, posting(text))), []);
-  }
-  for (const step of [{ set: { ids: 1 } }, capturing({ json: "$.a" }), capturing({ json: "$.a[*]", pick: "first" })])
-    assert.deepEqual(levelTwoOf(flow(step, posting("{{ ids }}"))), []);
+it("a plan without a new feature needs the level of the previous release, which this release has too", () => {
+  assert.deepEqual(requiredLevel(plan), { level: MIN_PROTOCOL_LEVEL, features: [] });
+  assert.ok(PROTOCOL_LEVEL >= MIN_PROTOCOL_LEVEL);
 });
 
-it("the steps of setup and teardown count too", () => {
-  assert.deepEqual(levelTwoOf(plan({}, { setup: [capturing({ xpath: "/a" })] })), ["XPath"]);
-  assert.deepEqual(levelTwoOf(plan({}, { teardown: [{ method: "PURGE", url: "/" }] })), [
-    "a request with method and url",
-  ]);
-});
-
-it("secureLoopback needs new agents", () => {
-  assert.deepEqual(levelTwoOf(plan({ http: { secureLoopback: false } })), ["secureLoopback"]);
+it("a plan needs the highest level among the features that it uses, and only those of that level are named", () => {
+  const feature = (name, above, isUsed) => ({ name, level: MIN_PROTOCOL_LEVEL + above, isUsedBy: () => isUsed });
+  const known = [feature("a", 1, true), feature("b", 2, true), feature("c", 2, true), feature("d", 3, false)];
+  assert.deepEqual(requiredLevel(plan, known), { level: MIN_PROTOCOL_LEVEL + 2, features: ["b", "c"] });
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { newFeatures } from "../../node/plan/compatibility.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 
 const FILES = { "test.js": { sha256: "a".repeat(64), sizeBytes: 10 } };
@@ -22,11 +21,10 @@ function parsed(document) {
 const errorsOf = (document) => parsePlan(JSON.stringify(document)).faults.map((f) => `${f.path} ${f.message}`);
 
 describe("the plan of a script", () => {
-  it("has no target and no steps, and only new agents can run it", () => {
+  it("has no target and no steps", () => {
     const { plan, document } = parsed(SCRIPT);
     assert.deepEqual([plan.targets, plan.scenarios[0].flow, plan.scenarios[0].exec], [[], [], "default"]);
     assert.deepEqual([plan.script.setupTimeoutMs, plan.script.teardownTimeoutMs], [60_000, undefined]);
-    assert.deepEqual(newFeatures(plan, document), ["a k6 script"]);
     assert.deepEqual(parsed(JSON.parse(document)).plan, plan);
   });
 
@@ -36,14 +34,19 @@ describe("the plan of a script", () => {
     assert.match(errorsOf({ ...SCRIPT, thresholds: { carts: ["avg<1"] } })[0], /did you mean cart/);
   });
 
+  it("may have the key levelTwo, which the previous release writes and hashes", () => {
+    const { document } = parsed({ ...SCRIPT, script: { ...SCRIPT.script, levelTwo: "TextEncoder" } });
+    assert.equal(JSON.parse(document).script.levelTwo, "TextEncoder");
+  });
+
   it("must list its bundle among its files", () => {
     assert.deepEqual(errorsOf({ ...SCRIPT, files: {} }), ["script.bundle must be a key of files"]);
   });
 });
 
 describe("the settings of a run", () => {
-  it("are kept, and are named as features that the first release lacks", () => {
-    const { plan, document } = parsed({
+  it("are kept", () => {
+    const { plan } = parsed({
       ...FLOW,
       tls: { insecure: true },
       proxy: "http://me:{{ secret.pw }}@127.0.0.1:3128",
@@ -52,7 +55,6 @@ describe("the settings of a run", () => {
       thresholds: { target_cpu: [{ threshold: "max<70", level: "warn" }] },
     });
     assert.deepEqual(plan.observe, { url: "http://127.0.0.1:1/metrics", intervalMs: 1000 });
-    assert.deepEqual(newFeatures(plan, document), ["tls", "proxy", "hosts", "observe", "a threshold with a level"]);
   });
 
   for (const [keys, error] of [

@@ -4,10 +4,8 @@ import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metric
 import { packed } from "../../metrics/packed-sketch.ts";
 import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import { CHECKS, REQUESTS, type Series } from "../../metrics/series/series.ts";
+import type { Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
-import { needsSeries } from "../../plan/compatibility.ts";
-import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
@@ -16,7 +14,6 @@ import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena, type ArenaMemory } from "./arena.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
 import { RecentSeconds } from "./recent-seconds.ts";
-import { toPositional } from "./released-format.ts";
 import { SeriesReader } from "./series-reader.ts";
 import { shapeOf } from "./shape.ts";
 
@@ -28,7 +25,7 @@ export interface Measured {
   readonly assignment: Assignment;
   /** These totals have only the scenarios and the refusals. */
   readonly totals: Totals;
-  /** These are all series of all threads, whichever format the reports have. No count ever moves to another key. */
+  /** These are all series of all threads. No count ever moves to another key. */
   readonly series: readonly Series[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
@@ -43,8 +40,6 @@ export class RunReport {
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
   readonly #series = new SeriesReader();
-  readonly #requests: readonly PlannedRequest[];
-  readonly #needsSeries: boolean;
   /** A run whose intervals are single seconds needs none. */
   readonly #recent: RecentSeconds | null;
   #sequence = 0;
@@ -67,8 +62,6 @@ export class RunReport {
     this.#run = run;
     this.#member = member;
     this.#plan = plan;
-    this.#requests = requestsOf(plan);
-    this.#needsSeries = needsSeries(plan);
     this.#startAtMs = startAtMs;
     this.#widthMs = intervalMs(durationMs(plan));
     this.#recent = this.#widthMs > 1000 ? new RecentSeconds(startAtMs) : null;
@@ -126,7 +119,7 @@ export class RunReport {
     this.#reported = last;
     const totals = {
       ...this.#totals(),
-      ...this.#results(this.#series.bounded(done)),
+      ...nonEmpty({ series: this.#series.bounded(done) }),
       ...(!done && this.#load()),
       ...nonEmpty({ recent: this.#recent?.all ?? [] }),
     };
@@ -151,13 +144,6 @@ export class RunReport {
       return { ...one, started, interrupted: one.interrupted + started - one.started };
     });
     return { ...totals, scenarios };
-  }
-
-  /** Agents of the first release may take part in any plan that does not need series, so it is reported in their format. */
-  #results(series: readonly Series[]): Partial<Totals> {
-    if (this.#needsSeries) return nonEmpty({ series });
-    const others = series.filter(({ metric }) => metric !== REQUESTS && metric !== CHECKS);
-    return { ...toPositional(this.#requests, series), ...nonEmpty({ series: others }) };
   }
 
   #load(): Pick<Totals, "loads"> {

@@ -24,7 +24,7 @@ type Written = Partial<Pick<LocustSettings, Copied | "quitting" | "host" | "proc
 export function readLocust(
   document: Readonly<Record<string, unknown>>,
   problems: Problem[],
-): Pick<Plan, "locust" | "scenarios" | "levelTwo"> {
+): Pick<Plan, "locust" | "scenarios"> {
   const written = document["locust"] as Written;
   const { users = 1, spawnRate = 1, shape, duration = FOREVER } = written;
   const recorded = typeof shape === "object" ? shape : null;
@@ -61,7 +61,6 @@ export function readLocust(
   return {
     locust,
     scenarios: [{ name: LOCUST_SCENARIO, executor, startTimeMs: 0, gracefulStopMs, flow: [] }],
-    levelTwo: ["a locustfile"],
   };
 }
 

@@ -20,7 +20,6 @@ import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
 import { readLocust } from "./locust.ts";
-import { newSyntaxOf } from "./new-syntax.ts";
 import { readTags } from "./request.ts";
 import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
@@ -69,7 +68,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     protos,
     data,
     environment,
-    usage: { env: new Map(), secrets: new Set(), hasExpressions: false },
+    usage: { env: new Map(), secrets: new Set() },
     problems,
     warnings: [],
     isValid,
@@ -107,7 +106,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     ...settings,
     ...phases,
     ...(isLocust && isValid(["locust"]) ? readLocust(document, problems) : {}),
-    ...(isScript || !isComplete || !isValid([]) ? {} : usageOf(document, context)),
+    ...(isScript || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
   checkUniqueRows(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
@@ -124,13 +123,10 @@ function withoutSteps(scenarios: Values): Values {
   return { scenarios: Object.fromEntries(kept) };
 }
 
-function usageOf(document: Values, { usage }: PlanContext): Pick<Plan, "env" | "secrets" | "newSyntax"> {
-  const newSyntax = new Set(newSyntaxOf(document));
-  if (usage.hasExpressions) newSyntax.add("env, secret, a filter or another expression in a template");
+function usageOf({ usage }: PlanContext): Pick<Plan, "env" | "secrets"> {
   return {
     ...(usage.env.size === 0 ? {} : { env: Object.fromEntries(usage.env) }),
     ...(usage.secrets.size === 0 ? {} : { secrets: [...usage.secrets] }),
-    ...(newSyntax.size === 0 ? {} : { newSyntax: [...newSyntax] }),
   };
 }
 

@@ -74,7 +74,6 @@ function readScript(written: Values, { files }: Settings, problems: Problem[]): 
     metrics,
     options,
     ...(written["samples"] === true && { samples: true }),
-    ...(typeof written["levelTwo"] === "string" && { levelTwo: written["levelTwo"].split("\n") }),
     ...(setupTimeout === undefined ? {} : { setupTimeoutMs: ms(setupTimeout, 0) }),
     ...(teardownTimeout === undefined ? {} : { teardownTimeoutMs: ms(teardownTimeout, 0) }),
   };

@@ -11,8 +11,6 @@ import { type Environment, missingVariable } from "./environment.ts";
 export interface Usage {
   readonly env: Map<string, string>;
   readonly secrets: Set<string>;
-  /** This is true once a template has had more than a plain variable of the first release. */
-  hasExpressions: boolean;
 }
 
 export interface VariableContext {
@@ -99,8 +97,6 @@ export class KnownVariables {
     for (const [path, text] of templates) {
       const parts = text.includes("{{") ? parseTemplate(text) : null;
       if (parts?.ok !== true) continue;
-      if (parts.value.some((part) => typeof part !== "string" && "expression" in part))
-        this.#context.usage.hasExpressions = true;
       this.#check(referencesIn(parts.value), path, isSent);
     }
   }
@@ -128,9 +124,8 @@ export class KnownVariables {
   }
 
   #checkVariable(name: string, path: Path): void {
-    const { problems, usage } = this.#context;
+    const { problems } = this.#context;
     if (!this.read.has(name)) this.read.set(name, path);
-    if (name === TIMESTAMP && this.#isTimestampBuiltIn && this.#context.fields !== null) usage.hasExpressions = true;
     if (this.#has(name) || this.#loops.some((later) => later.has(name))) return;
     // The search for a hint reads every variable, so it is skipped for the errors that are only counted.
     const hint = problems.length < LIMITS.diagnostics ? didYouMean(name, this.#known) : "";

@@ -66,7 +66,6 @@ const COMPRESSION = leaf(
 );
 /** A plan could not hold many more messages. `stream.repeat` sends a list again. */
 const MAX_MESSAGES = 10_000;
-const NEW_VARIABLES = "a variable in a list, a map key or an Any of a gRPC message";
 
 const CALL = struct(
   "A gRPC call. It always uses HTTP/2 and the built-in client.",
@@ -164,12 +163,6 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
   const body = step.messages === undefined ? templates[0]! : `[${templates.join(",")}]`;
   const { compression, authority } = step;
   const isStream = rpc === null ? context.protos()?.isReflected(method) : rpc.requestStream || rpc.responseStream;
-  const newSyntax = [
-    ...(isStream === true && rpc !== null ? ["gRPC streams"] : []),
-    ...(compression === undefined ? [] : ["gRPC compression"]),
-    ...(authority === undefined ? [] : ["a gRPC authority"]),
-    ...(written.some((each) => rpc?.request.needsNewVariables(each)) ? [NEW_VARIABLES] : []),
-  ];
   const settings: CallSettings = { ...streamSettingsOf(step), ...(compression === undefined ? {} : { compression }) };
   return {
     ...common,
@@ -192,7 +185,6 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
     captures: capturesOf(step.capture).map((capture) => decodedCapture(capture, select)),
     ...(Object.keys(settings).length === 0 ? {} : { message: { awaitsReply: true, settings } }),
     ...(isStream === true ? { records: GRPC_METRICS } : {}),
-    ...(newSyntax.length === 0 ? {} : { newSyntax }),
   };
 }
 

@@ -150,7 +150,6 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
       body: bodyOf(step),
       ...payloadOf(step, "body"),
       ...(bodyOptions === undefined ? {} : { bodyOptions }),
-      ...(key === "url" ? { levelTwo: ["a request with method and url"] } : {}),
       ...queryOf(step),
       ...(step["redirects"] === undefined ? {} : { redirects: step["redirects"] as number }),
       ...cookiesOf(step),

@@ -108,9 +108,6 @@ const CONNECTION = struct(
   (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password but no username"] : []),
 );
 
-const NEW_STEP_KEYS = ["subscribe", "size", "ack"];
-const NEW_CONNECTION_KEYS = ["version", "keepAlive", "cleanSession", "will", "path"];
-
 export const MQTT = brokerDefinition({
   protocol: "mqtt",
   schemes: new Map([
@@ -141,10 +138,6 @@ export const MQTT = brokerDefinition({
       ["topic", "clientId", "username", "password"].includes(key),
     );
     const mqtt = { qos, retain: written["retain"] === true, ...Object.fromEntries(login) };
-    const newSyntax = [
-      ...present(written, NEW_STEP_KEYS).map((key) => `${key} in an MQTT step`),
-      ...present(settings, NEW_CONNECTION_KEYS).map((key) => `mqtt.${key}`),
-    ];
     const keepAlive = "keepAlive" in settings ? { keepAliveSeconds: ms(settings["keepAlive"], 0) / 1000 } : {};
     return {
       ...step,
@@ -154,7 +147,6 @@ export const MQTT = brokerDefinition({
         settings: { ...settings, ...keepAlive },
         mqtt,
       },
-      ...(newSyntax.length === 0 ? {} : { newSyntax }),
     };
   },
 });

@@ -80,7 +80,7 @@ export const SOCKET: ProtocolDefinition<SocketStep> = {
       captures: capturesOf(step["capture"]),
       ...(sizeBytes === undefined
         ? { ...payloadOf(step, "send"), message: { awaitsReply } }
-        : { message: { awaitsReply, sizeBytes }, newSyntax: ["size in a send step"] }),
+        : { message: { awaitsReply, sizeBytes } }),
     };
   },
   scenarioOfUrl,

@@ -108,7 +108,6 @@ export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
     }
     return {
       ...request,
-      ...("format" in step && { levelTwo: [...(request.levelTwo ?? []), "format in an sse step"] }),
       protocol: "sse",
       method: (step["method"] as string | undefined) ?? (present(step, BODIES).length > 0 ? "POST" : "GET"),
       headers: forStream(request.headers, settings),

@@ -45,10 +45,6 @@ export interface MessageType {
   decodeValue(bytes: Uint8Array): unknown;
   /** Returns the JSON template of a message whose strings may contain `{{ variables }}`. */
   templateOf(message: unknown): string;
-  /** Returns true if a variable stands in place of a nested message that ProtoJSON does not write as a string. */
-  hasVariableMessage(message: unknown): boolean;
-  /** Returns true if a variable stands where the first release refuses one. */
-  needsNewVariables(message: unknown): boolean;
   /** Returns why a message from a plan does not fit this type, or null if it fits. */
   errorOf(message: unknown): string | null;
   /** Finds the value that a JSON path selects in a decoded message, or says why there can be none. */
@@ -74,19 +70,9 @@ export function messageType(type: Type, isQuick = true): MessageType {
     },
     decodeValue: (bytes) => decodeValue(type, plain(), bytes, true),
     templateOf: (message) => jsonTemplate(mapStrings(type, message, unquoted)),
-    hasVariableMessage(message) {
-      let isFound = false;
-      mapStrings(type, message, (field, text) => (isFound ||= field.type !== "bool" && unquoted(field, text) !== text));
-      return isFound;
-    },
-    needsNewVariables(message) {
-      const notes = { isNew: false };
-      sampleMessage(type, message, notes);
-      return notes.isNew;
-    },
     errorOf(message) {
       try {
-        fromJson(sampleMessage(type, message, { isNew: false }));
+        fromJson(sampleMessage(type, message));
         return null;
       } catch (error) {
         // protobufjs puts a dot in front of type names, which is removed here.
@@ -151,48 +137,37 @@ function mapStrings(type: Type, message: unknown, change: (field: Field, text: s
   });
 }
 
-interface Notes {
-  isNew: boolean;
-}
-
 /** Returns a copy of a message in which no variable is left that would keep the rest of it from being validated. */
-function sampleMessage(type: Type, message: unknown, notes: Notes): unknown {
+function sampleMessage(type: Type, message: unknown): unknown {
   if (!isMap(message)) return message;
-  if (type.fullName === ANY) return sampleAny(type, message, notes);
+  if (type.fullName === ANY) return sampleAny(type, message);
   return mapValues(message, (written, name) => {
     const field = fieldNamed(type, name);
-    return field === undefined ? written : sampleField(field, written, notes);
+    return field === undefined ? written : sampleField(field, written);
   });
 }
 
-function sampleAny(type: Type, message: Values, notes: Notes): unknown {
+function sampleAny(type: Type, message: Values): unknown {
   const actual = typeOfUrl(type.root, message["@type"]);
   const hasVariables = stringsIn(message).some((text) => text.includes("{{"));
-  let sample: unknown = message;
-  if (actual === null) sample = String(message["@type"]).includes("{{") ? {} : message;
-  else if (!actual.fullName.startsWith(".google.protobuf.")) sample = sampleMessage(actual, message, notes);
-  else if (hasVariables && !TAKES_TEXT.test(actual.fullName)) sample = {};
-  notes.isNew ||= JSON.stringify(sample) !== JSON.stringify(message);
-  return sample;
+  if (actual === null) return String(message["@type"]).includes("{{") ? {} : message;
+  if (!actual.fullName.startsWith(".google.protobuf.")) return sampleMessage(actual, message);
+  return hasVariables && !TAKES_TEXT.test(actual.fullName) ? {} : message;
 }
 
-function sampleField(field: Field, written: unknown, notes: Notes): unknown {
+function sampleField(field: Field, written: unknown): unknown {
   const { resolvedType } = field;
   const sampleOne = (value: unknown): unknown => {
     if (typeof value === "string") return sampleOf(field, value);
-    return isMessage(resolvedType) ? sampleMessage(resolvedType, value, notes) : value;
+    return isMessage(resolvedType) ? sampleMessage(resolvedType, value) : value;
   };
   // A variable may stand for a whole list or map, and null is valid in place of either.
   const whole = typeof written === "string" ? lonePlaceholder(written) : null;
   if (lastFilterOf(whole) === "json") return null;
-  if (whole !== null && (field.repeated || field.map)) {
-    notes.isNew ||= !isMessage(resolvedType);
-    return null;
-  }
+  if (whole !== null && (field.repeated || field.map)) return null;
   const isKept = (value: unknown, key = ""): boolean => {
     const hasNoSample = typeof value === "string" && sampleOne(value) === null && !isAnyValue(resolvedType);
     const isLeftOut = hasNoSample || (key.includes("{{") && "keyType" in field && field.keyType !== "string");
-    notes.isNew ||= isLeftOut;
     return !isLeftOut;
   };
   if (Array.isArray(written)) return written.filter((each) => isKept(each)).map(sampleOne);

@@ -29,9 +29,7 @@ export const SCRIPT = struct("The k6 script whose functions the scenarios run.",
       { max: LIMITS.customMetrics },
     ),
   ),
-  levelTwo: optional(
-    leaf(readText(LIMITS.textBytes), { type: "string" }, "What needs protocol level 2, one feature on each line."),
-  ),
+  levelTwo: optional(leaf(readText(LIMITS.textBytes), { type: "string" }, "Has no effect. Earlier releases wrote it.")),
   options: optional(
     leaf(
       (input) => (isMap(input) ? good(input) : bad(`must be a map, but is ${shown(input)}`)),

@@ -6,7 +6,7 @@ import { type Read, bad, good } from "./read-result.ts";
 /** Returns true if the plan gives a tag exactly this value, which is then read whole, with its commas and quotes. */
 export type IsKnown = (tag: string, value: string) => boolean;
 
-type TagList = Pick<Threshold, "tags" | "isQuoted">;
+type TagList = Pick<Threshold, "tags">;
 
 const TAG = /^\s*(["']?)([\w.-]+)\1\s*:/;
 /** A comma ends a value only if another tag follows it. */
@@ -18,24 +18,21 @@ const NAMES = ["name", "check"];
 
 export function readTagList(text: string, isKnown: IsKnown = () => false): Read<TagList> {
   const tags = new Map<string, string>();
-  let isQuoted = false;
   for (let rest: string | null = text; rest !== null;) {
-    const [head, quote, tag] = TAG.exec(rest) ?? [];
+    const [head, , tag] = TAG.exec(rest) ?? [];
     if (head === undefined || tag === undefined)
       return bad(`must have tags such as {scenario:browse}, but has {${text}}`);
     if (tags.has(tag)) return bad(`names the tag ${tag} twice`);
     const read = readValue(tag, rest.slice(head.length), isKnown);
     if (!read.ok) return read;
     tags.set(tag, read.value.value);
-    isQuoted ||= quote !== "" || read.value.isQuoted;
     rest = read.value.rest;
   }
-  return good({ tags: Object.fromEntries(tags), ...(isQuoted ? { isQuoted: true } : {}) });
+  return good({ tags: Object.fromEntries(tags) });
 }
 
 interface Value {
   readonly value: string;
-  readonly isQuoted: boolean;
   /** This is the text after the separator, or null if the value is the last. */
   readonly rest: string | null;
 }
@@ -44,7 +41,6 @@ function readValue(tag: string, text: string, isKnown: IsKnown): Read<Value> {
   const ends = [...Array.from(text.matchAll(SEPARATOR), ({ index }) => index), text.length];
   const readings = ends.map((end): Value => ({
     value: text.slice(0, end).trim(),
-    isQuoted: false,
     rest: end === text.length ? null : text.slice(end + 1),
   }));
   const known = readings.findLast(({ value }) => !HARD_SEPARATOR.test(value) && isKnown(tag, value));
@@ -53,7 +49,7 @@ function readValue(tag: string, text: string, isKnown: IsKnown): Read<Value> {
   if (/^["']/.test(first.value)) {
     const closed = readings.find(({ value }) => value.length > 1 && value.endsWith(value[0]!));
     if (closed === undefined) return bad(`must end the value of ${tag} with the quote that begins it`);
-    return good({ value: closed.value.slice(1, -1), isQuoted: true, rest: closed.rest });
+    return good({ value: closed.value.slice(1, -1), rest: closed.rest });
   }
   if (first.value === "") return bad(`must have tags such as {scenario:browse}, but ${tag} has no value`);
   if (first.value.includes(",") && !NAMES.includes(tag))

@@ -117,7 +117,7 @@ const EXAMPLES: Readonly<Record<MetricType, string>> = {
   rate: "rate<0.01",
 };
 
-export type Selector = Pick<Threshold, "metric" | "tags" | "isQuoted">;
+export type Selector = Pick<Threshold, "metric" | "tags">;
 
 export interface SelectorOptions {
   readonly declared?: DeclaredMetrics;

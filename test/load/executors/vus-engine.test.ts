@@ -80,7 +80,7 @@ suite("closed model", { concurrency: 3 }, () => {
     assert.equal(scheduled, started);
     assert.equal(completed, started);
     assert.equal(interrupted, 0);
-    assert.equal(last.totals.series, undefined, "no VU counts as moved");
+    assert.ok(!last.totals.series.some(({ metric }) => metric === "vus_moved"), "no VU counts as moved");
     assert.equal(new Set(numbersOf(target.seen)).size, target.seen.length);
   });
 

@@ -6,10 +6,10 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
-import { toPositional } from "../../../node/load/recording/released-format.ts";
 import { ERROR_KINDS, type ErrorKind, type Totals } from "../../../node/metrics/results.ts";
 import { requestsOf } from "../../../node/plan/requests.ts";
 import type { Capture, Check, Step } from "../../../node/plan/types.ts";
+import { toPositional } from "../../support/positional.ts";
 import { contextOf, exchangeOf, FakeProtocols, seriesOf } from "../session/support.ts";
 import { gateOf, planOf, rate, scenario, step } from "../support.ts";
 

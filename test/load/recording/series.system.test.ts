@@ -61,7 +61,7 @@ test("with more tag values than a run keeps, every status still has the count th
   assert.deepEqual(timed, [iterations, iterations]);
 });
 
-test("a plan that the first release can run is reported by position, with only its failures as series", async () => {
+test("the requests, checks and failures of a plan are reported as series", async () => {
   await using target = await startTarget((request, response) => {
     if (request.url === "/reset") return request.socket.destroy();
     response.statusCode = request.url === "/busy" ? 503 : 200;
@@ -72,11 +72,12 @@ test("a plan that the first release can run is reported by position, with only i
   const executor = { kind: "shared-iterations", vus: 1, iterations: 5, maxDurationMs: 60_000 };
   const measured = [];
   const { last } = await run(planOf(target.url, scenario(executor, flow)), { onFinished: (one) => measured.push(one) });
-  const { steps, checks: verdicts, status, errors, series } = last.totals;
+  const { steps, checks: verdicts, status, errors } = last.byStep;
   assert.equal(target.seen.length, 15);
   assert.equal(steps.map(({ requests, failed }) => `${failed}/${requests}`).join(), "0/5,5/5,5/5");
   assert.equal(verdicts.map(({ passed, failed }) => `${passed}:${failed}`).join(), "5:0,0:5");
   assert.deepEqual([Object.fromEntries(status), sum(errors, Number)], [{ 200: 5, 503: 5 }, 5]);
-  assert.deepEqual(series.map((one) => tagOf(one, "kind")).sort(), ["check", "reset", "status"]);
+  const failures = last.totals.series.filter(({ value }) => value.type === "failures");
+  assert.deepEqual(failures.map((one) => tagOf(one, "kind")).sort(), ["check", "reset", "status"]);
   assert.equal(counted(measured.at(-1).series.filter(({ value }) => value.type === "requests")), 15);
 });

@@ -9,8 +9,6 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
-import { load } from "../../../../node/loader/load.ts";
-import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { runCli } from "../../fake-io.ts";
 
 const MAIN = join(import.meta.dirname, "../../../../node/main.ts");
@@ -141,10 +139,8 @@ describe("a processor", { concurrency: 2 }, () => {
 
 // A client gives up on an agent that is slow to respond, so this runs alone.
 describe("a swarm", () => {
-  it("needs level 2 and --allow-scripts for a processor, and no permission for a file without one", async () => {
+  it("needs --allow-scripts for a processor, and no permission for a file without one", async () => {
     const test = await prepare({ "hooks.js": "" }, [{ flow: [{ get: { url: "/" } }] }]);
-    const { plan, document } = await load(test.file, {});
-    assert.equal(requiredLevel(plan, document).level, 2);
     const flags = "--listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --history-runs 0 --json";
     const agent = spawn(process.execPath, [MAIN, "agent", ...flags.split(" ")]);
     after(() => agent.kill("SIGKILL"));

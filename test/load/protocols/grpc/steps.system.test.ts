@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { runAlone } from "../../../../node/load/flow/run-alone.ts";
-import { newFeatures } from "../../../../node/plan/compatibility.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { protosFor, skip, startGrpc } from "../../../support/servers/grpc.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
@@ -169,20 +168,6 @@ describe("a gRPC step", { skip, concurrency: true }, () => {
 describe("the gRPC steps of a plan", () => {
   const parse = (step, top) =>
     parsePlan(JSON.stringify({ name: "x", ...documentOf("http://127.0.0.1:1", [step], top) }));
-
-  it("are refused for released agents if they use something new", () => {
-    const featuresOf = (step, top) => {
-      const { plan, document } = parse(step, top);
-      return newFeatures(plan, document).join();
-    };
-    assert.equal(featuresOf({ grpc: Mirror, message: { colour: "{{ vu }}", numbers: ["{{ vu }}"] } }), "");
-    assert.match(featuresOf({ grpc: Count }), /gRPC streams/);
-    assert.match(featuresOf({ grpc: Echo, compression: "gzip" }), /compression/);
-    assert.match(featuresOf({ grpc: Echo, authority: "a" }), /authority/);
-    assert.match(featuresOf({ grpc: Echo }, { protos: { reflect: true } }), /reflection/);
-    assert.match(featuresOf({ grpc: Mirror, message: { times: ["{{ vu }}"] } }), /variable in a list/);
-    assert.match(featuresOf({ grpc: Echo }, { thresholds: { grpc_streams: ["count<1"] } }), /gRPC streams/);
-  });
 
   it("may not have settings that do not suit their methods", () => {
     for (const [step, message] of [

@@ -59,6 +59,6 @@ for (const client of ["own", "undici"] as const) {
     const { last } = await run(
       planOf(target.url, scenario(rate(10, 10, 200), [step("/", { checks })], { http: { client } })),
     );
-    assert.deepEqual(last.totals.checks, [{ passed: target.seen.length, failed: 0 }]);
+    assert.deepEqual(last.byStep.checks, [{ passed: target.seen.length, failed: 0 }]);
   });
 }

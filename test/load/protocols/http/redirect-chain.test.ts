@@ -235,7 +235,7 @@ describe("cookies", () => {
     const { last } = await run(plan);
     const iterations = last.totals.scenarios[0]!.completed;
     assert.ok(iterations >= 2);
-    assert.deepEqual(new Map(last.totals.status), new Map([[200, 2 * iterations]]));
+    assert.deepEqual(new Map(last.byStep.status), new Map([[200, 2 * iterations]]));
     const count = (text: string): number => sent.filter((each) => each === text).length;
     assert.deepEqual(["/login -", "/home id=7", "/cart id=7"].map(count), [iterations, iterations, iterations]);
     assert.equal(sent.length, 3 * iterations);

@@ -8,7 +8,6 @@ import { setTimeout } from "node:timers/promises";
 import { MAX_EVENT_CHARS } from "../../../../node/load/protocols/sse/event-parser.ts";
 import { LineParser } from "../../../../node/load/protocols/sse/line-parser.ts";
 import { loadPlanText } from "../../../../node/loader/files/plan-file.ts";
-import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { runFlow } from "../ws/support.ts";
 
 it("each line is an event, also the last one without a line feed, unless the body is cut off", async (t) => {
@@ -59,16 +58,14 @@ it("the lines are the same wherever the bytes are split, and their length is lim
   assert.deepEqual([parser.read(Buffer.from("a\n")), parser.isTooLarge], [[], true]);
 });
 
-it("only a step with a format needs agents of level 2, and a line has no type to wait for", () => {
-  const levelOf = (step) => {
+it("a line has no type to wait for", () => {
+  const load = (step) => {
     const scenarios = { s: { executor: "shared-iterations", vus: 1, iterations: 1, flow: [{ sse: "/", ...step }] } };
     const text = JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios });
-    const { plan, document } = loadPlanText(text, { name: "p", folder: "." });
-    return requiredLevel(plan, document).level;
+    return loadPlanText(text, { name: "p", folder: "." });
   };
-  assert.deepEqual([levelOf({}) < 2, levelOf({ format: "lines" }), levelOf({ format: "events" })], [true, 2, 2]);
   assert.throws(
-    () => levelOf({ format: "lines", until: { event: "done" } }),
+    () => load({ format: "lines", until: { event: "done" } }),
     ({ faults }) => /a line has no type/.test(faults[0].message),
   );
 });

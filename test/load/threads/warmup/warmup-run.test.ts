@@ -186,5 +186,5 @@ it("warm-up requests are neither counted in the report nor sent to the target", 
   assert.equal(started, target.seen.length);
   assert.equal(completed, started);
   assert.equal(new Set(target.seen).size, target.seen.length);
-  assert.equal(last.totals.steps[0]!.requests, started);
+  assert.equal(last.byStep.steps[0]!.requests, started);
 });

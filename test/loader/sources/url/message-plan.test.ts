@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadSource } from "../../../../node/cli/source/load-source.ts";
 import { overrideLoad } from "../../../../node/loader/overrides.ts";
-import { newFeatures } from "../../../../node/plan/compatibility.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { FOREVER_MS } from "../../../../node/plan/syntax/forever.ts";
 
@@ -63,11 +62,10 @@ test("--duration forever holds the peak of a ramp, and a finite duration ends su
   assert.deepEqual(withDuration(endless, 60_000).stages, [stage("10s", 5), stage(50_000, 5)]);
 });
 
-test("forever is refused before another stage and as a ramp, and is new to the first release", () => {
+test("forever is refused before another stage and as a ramp", () => {
   for (const stages of [[stage("forever", 1), stage("1s", 1)], [stage("forever", 9)]])
     assert.equal(parsed({ executor: "ramping-vus", stages }).ok, false);
-  const { plan, document } = parsed({ executor: "constant-vus", vus: 1, duration: "forever" });
-  assert.deepEqual(newFeatures(plan, document), ["the duration forever"]);
+  assert.ok(parsed({ executor: "constant-vus", vus: 1, duration: "forever" }).ok);
 });
 
 test("a login that a table cannot keep distinct gets a warning", () => {

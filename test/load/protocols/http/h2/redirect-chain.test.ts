@@ -78,7 +78,7 @@ for (const streams of [1, 8]) {
     const { last } = await run(
       planOf(target.origin, scenario(rate(400, 400, 1_000), flow, { http: { version: 2, streams } })),
     );
-    const [{ requests, failed } = assert.fail()] = last.totals.steps;
+    const [{ requests, failed } = assert.fail()] = last.byStep.steps;
     assert.equal(new Set(seen).size, seen.length);
     assert.ok(failed > 0);
     assert.ok(seen.length <= requests, `${seen.length} requests reached it, ${requests} are reported`);

@@ -1,10 +1,10 @@
-// Projects series onto the positional fields of a report, which are all that agents of the first release can read.
+// Projects series onto the positional fields of a report, in which agents of the previous release report simple plans.
 
-import { emptyTotals } from "../../metrics/merge.ts";
-import { type CheckTotals, ERROR_KINDS, type StepTotals, type Totals } from "../../metrics/results.ts";
-import { CHECKS, type Requests, type Series } from "../../metrics/series/series.ts";
-import { mergeSketch } from "../../metrics/sketch.ts";
-import type { PlannedRequest } from "../../plan/requests.ts";
+import { emptyTotals } from "../../node/metrics/merge.ts";
+import { type CheckTotals, ERROR_KINDS, type StepTotals, type Totals } from "../../node/metrics/results.ts";
+import { CHECKS, type Requests, type Series } from "../../node/metrics/series/series.ts";
+import { mergeSketch } from "../../node/metrics/sketch.ts";
+import type { PlannedRequest } from "../../node/plan/requests.ts";
 
 export type Positional = Pick<Totals, "steps" | "checks" | "status" | "errors">;
 
