@@ -2,11 +2,12 @@
 // agents on a command's behalf. An agent never learns where the samples go, so no plan can make it send them anywhere.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import * as v from "valibot";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
-import type { SamplePage } from "../../metrics/samples/page.ts";
+import { readSamplePage, type SamplePage } from "../../metrics/samples/page.ts";
 import type { Plan } from "../../plan/types.ts";
 import { SampleBuffer } from "./sample-buffer.ts";
 
@@ -16,6 +17,12 @@ const KEEP_MS = 60_000;
 const DRAIN_MS = 5000;
 /** A command that has not asked for this long is not waited for. */
 const READER_GONE_MS = 10_000;
+
+const REQUEST = v.object({
+  run: v.string(),
+  after: v.pipe(v.number(), v.integer(), v.minValue(0)),
+  isOver: v.boolean(),
+});
 
 /** This is what the agent knows of its swarm. */
 export interface KnownSwarm {
@@ -48,8 +55,8 @@ export class AgentSamples {
   /** Begins to respond to other agents. */
   serve(): Promise<void> {
     return this.#network.serve(async (request) => {
-      const { run, after, isOver } = JSON.parse(request.toString()) as Record<string, unknown>;
-      return Buffer.from(JSON.stringify(this.#page(String(run), Math.floor(Number(after)) || 0, isOver === true)));
+      const { run, after, isOver } = v.parse(REQUEST, JSON.parse(request.toString()));
+      return Buffer.from(JSON.stringify(this.#page(run, after, isOver)));
     });
   }
 
@@ -73,9 +80,8 @@ export class AgentSamples {
     try {
       const to = this.#swarm.members.get(member);
       if (to === undefined) throw new Error("it is no member of this swarm");
-      return JSON.parse(
-        (await this.#network.call(to, Buffer.from(JSON.stringify({ run, after, isOver })))).toString(),
-      ) as SamplePage;
+      const response = await this.#network.call(to, Buffer.from(JSON.stringify({ run, after, isOver })));
+      return readSamplePage(JSON.parse(response.toString()));
     } catch (cause) {
       const message = `the samples of that agent cannot be fetched: ${(cause as Error).message}`;
       throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);

@@ -1,7 +1,6 @@
 // Gives access to a run in a swarm through any agent that responds.
 
 import { LoadswarmError } from "../../common/errors.ts";
-import type { SamplePage } from "../../metrics/samples/page.ts";
 import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
 import {
@@ -76,7 +75,9 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       members: async () => (await fetchMembers(askAny)).members,
       async read(member, after, isOver) {
         const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
-        return (await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS })) as unknown as SamplePage;
+        // Only a run with outputs needs the validator.
+        const { readSamplePage } = await import("../../metrics/samples/page.ts");
+        return readSamplePage(await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS }));
       },
     },
     async setupData() {

@@ -1,5 +1,7 @@
 // Defines how a command reads the samples that one agent keeps for it.
 
+import * as v from "valibot";
+
 export interface SamplePage {
   /** Each batch is in Base64. */
   readonly batches: readonly string[];
@@ -12,6 +14,23 @@ export interface SamplePage {
   readonly hasMore: boolean;
   /** If true, no page follows, because the run is over or the agent is shutting down. */
   readonly isLast: boolean;
+}
+
+const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const PAGE = v.object({
+  batches: v.array(v.string()),
+  next: COUNT,
+  count: COUNT,
+  total: COUNT,
+  hasMore: v.boolean(),
+  isLast: v.boolean(),
+});
+
+/** Throws unless what another process has sent is a page. `BatchDecoder` checks what is inside the batches. */
+export function readSamplePage(value: unknown): SamplePage {
+  const read = v.safeParse(PAGE, value, { abortEarly: true });
+  if (read.success) return read.output;
+  throw new Error(`a page of samples has no valid ${v.getDotPath(read.issues[0]) ?? "fields"}`);
 }
 
 export interface SampleSource {

@@ -154,18 +154,24 @@ function trendOf(all: Readonly<Record<string, number>> = {}): Trend {
 }
 
 function stepsOf({ counters, summaries }: Period): Summary["steps"] {
+  const errorsOf = sumsByEndpoint(counters, /^plugins\.metrics-by-endpoint\.(.+)\.errors\./s);
+  const refusalsOf = sumsByEndpoint(counters, /^plugins\.metrics-by-endpoint\.(.+)\.codes\.[45]\d*$/s);
   const steps = matching(summaries, /^plugins\.metrics-by-endpoint\.response_time\.(.+)/s).map(([name, all]) => {
-    const own = `^plugins\\.metrics-by-endpoint\\.${RegExp.escape(name)}\\.`;
-    const [errors, refusals] = ["errors\\.", "codes\\.[45]"].map((end) =>
-      sumOf(counters, new RegExp(`${own}(${end})`)),
-    );
+    const [errors, refusals] = [errorsOf.get(name) ?? 0, refusalsOf.get(name) ?? 0];
     const trend = trendOf(all);
     return [
       name,
-      { requests: trend.count + errors!, failed: errors! + refusals!, duration: trend, latency: trend, waiting: trend },
+      { requests: trend.count + errors, failed: errors + refusals, duration: trend, latency: trend, waiting: trend },
     ];
   });
   return Object.fromEntries(steps);
+}
+
+/** The first group of the pattern is the endpoint. */
+function sumsByEndpoint(counters: Period["counters"], pattern: RegExp): Map<string, number> {
+  const sums = new Map<string, number>();
+  for (const [name, count] of matching(counters, pattern)) sums.set(name, (sums.get(name) ?? 0) + count);
+  return sums;
 }
 
 function pointOf(period: Period, first: Period): SeriesPoint {

@@ -98,8 +98,9 @@ function countErrors(
   add: Add,
 ): Map<string, number> {
   const errors = new Map<string, number>();
+  const stepsByName = Map.groupBy(steps, ({ name }) => name);
   for (const { name, kind, reason, count } of failures) {
-    const step = steps.find((each) => each.name === name);
+    const step = stepsByName.get(name)?.[0];
     if (step === undefined || kind === "idle_close" || !(ERROR_KINDS as readonly string[]).includes(kind)) continue;
     const code = artilleryErrorCode(kind, reason);
     const tag = parseTemplate(step.tags![ARTILLERY_ENDPOINT]!);
@@ -122,12 +123,13 @@ function countUsers(
   const scenarios = chosenScenarios(test.values, test.scenarioName, test.env, new Place());
   const { started } = summary.iterations;
   add("vusers.created", started);
+  const stepsByGroup = Map.groupBy(steps, ({ tags }) => tags?.["group"]);
+  const ended = (summary.failures ?? []).filter(({ kind }) => kind === "iteration_failed");
+  const endedByStep = Map.groupBy(ended, ({ name }) => name);
   for (const chosen of scenarios) {
     const group = groupOf(chosen);
-    const failures = (summary.failures ?? []).filter(
-      ({ name, kind }) =>
-        kind === "iteration_failed" && steps.some((step) => step.name === name && step.tags?.["group"] === group),
-    );
+    const names = new Set(stepsByGroup.get(group)?.map(({ name }) => name));
+    const failures = [...names].flatMap((name) => endedByStep.get(name) ?? []);
     const users = failures.reduce((sum, { count }) => sum + count, recorded.counters[`group.${group}`] ?? 0);
     add(`vusers.created_by_name.${chosen.scenario["name"] || chosen.index}`, scenarios.length === 1 ? started : users);
   }

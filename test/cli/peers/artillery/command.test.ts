@@ -118,3 +118,19 @@ it("the page of a report claims no pass, because the file does not say whether e
   assert.match(page, /INCOMPLETE[^]*whether ensure held/);
   assert.doesNotMatch(page, /PASSED|class="outcome (?:good|bad)"/);
 });
+
+it("finds the failures of each of 20,000 endpoints, also if its name looks like a counter's", async () => {
+  const [counters, summaries] = [{}, {}];
+  const add = (name, count, codes) => {
+    summaries[`plugins.metrics-by-endpoint.response_time.${name}`] = { count };
+    for (const [end, sum] of Object.entries(codes)) counters[`plugins.metrics-by-endpoint.${name}.${end}`] = sum;
+  };
+  for (let i = 0; i < 20_000; i++) add(`/item/${i}`, 1, { "codes.200": 1 });
+  add("/a.codes.500", 710, { "codes.200": 400, "codes.404": 300, "codes.503": 10, "errors.ETIMEDOUT": 7 });
+  add("/a", 613, { "codes.200": 613 });
+  const file = write("many.json", JSON.stringify({ aggregate: { counters, summaries } }));
+  assert.equal((await runCli(["artillery", "report", file])).code, 0);
+  const text = readFileSync(`${file}.html`, "utf8").replace(/(?:<[^>]*>|\s)+/g, " ");
+  assert.match(text, / \/a\.codes\.500 717 \S+ 44\.\d+% /);
+  assert.match(text, / \/a 613 \S+ - /);
+});
