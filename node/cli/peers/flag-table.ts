@@ -2,6 +2,7 @@
 
 import { parseArgs } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
+import { truthOf } from "../../common/truth.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
@@ -24,12 +25,6 @@ export interface PeerArguments {
   /** The values of each flag that is honoured, in their order. A switch has `true` or `false`. */
   readonly given: ReadonlyMap<string, readonly string[]>;
   readonly positionals: readonly string[];
-}
-
-/** Reads a truth value as Go and most shell scripts write it. Returns null for any other text. */
-export function truthOf(text: string): boolean | null {
-  if (/^(1|t|true)$/i.test(text)) return true;
-  return /^(0|f|false)$/i.test(text) ? false : null;
 }
 
 /**

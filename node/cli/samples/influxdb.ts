@@ -3,6 +3,7 @@
 import { createSocket } from "node:dgram";
 import { promisify } from "node:util";
 import { Agent, ProxyAgent, request } from "undici";
+import { truthOf } from "../../common/truth.ts";
 import type { SampleSeries } from "../../metrics/samples/sample.ts";
 import { type FieldKind, type InfluxSettings, influxSettingsOf, PRECISIONS } from "./influxdb-settings.ts";
 import { cached, type OutputContext, type PlannedOutput, type SampleOutput } from "./output.ts";
@@ -110,7 +111,7 @@ function escaped(text: string): string {
 function fieldOf(value: string, kind: FieldKind): string {
   if (kind === "int" && /^[+-]?\d{1,18}$/.test(value)) return `${BigInt(value)}i`;
   if (kind === "float" && value.trim() !== "" && Number.isFinite(Number(value))) return String(Number(value));
-  if (kind === "bool" && /^(1|t|true|0|f|false)$/i.test(value)) return String(/^[1t]/i.test(value));
+  if (kind === "bool" && truthOf(value) !== null) return String(truthOf(value));
   return `"${value.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
 }
 

@@ -1,6 +1,7 @@
 // Reads the K6_ variables of one output, and warns about those that it does not know.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { truthOf } from "../../common/truth.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import type { OutputContext } from "./output.ts";
 
@@ -27,10 +28,9 @@ export function intervalMsOf(text: string, what: string): number {
   throw invalid(`${what} ${read.ok ? "must be more than 0" : read.message}`, "For example: 5s");
 }
 
-/** Takes the words that Go takes. */
 export function booleanOf(text: string | undefined, what: string): boolean {
-  if (/^(1|t|true)$/i.test(text ?? "")) return true;
-  if (/^(0|f|false|)$/i.test(text ?? "")) return false;
+  const truth = truthOf(text || "false");
+  if (truth !== null) return truth;
   throw invalid(`${what} must be true or false`, "");
 }
 

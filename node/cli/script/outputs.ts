@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import { truthOf } from "../../common/truth.ts";
 import { K6_SIGV4_VARIABLES } from "../../metrics/remote-write/receiver-settings.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import type { Io } from "../io.ts";
@@ -39,8 +40,8 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   BEARER_TOKEN: (token) => ({ "remote-write-token-file": privateFile(token) }),
   CLIENT_CERTIFICATE: (file) => ({ "remote-write-cert": file }),
   CLIENT_CERTIFICATE_KEY: (file) => ({ "remote-write-key": file }),
-  INSECURE_SKIP_TLS_VERIFY: (text) => ({ "remote-write-insecure": isTrue(text) }),
-  TREND_AS_NATIVE_HISTOGRAM: (text) => ({ "remote-write-histograms": isTrue(text) ? "native" : "classic" }),
+  INSECURE_SKIP_TLS_VERIFY: (text) => ({ "remote-write-insecure": truthOf(text) === true }),
+  TREND_AS_NATIVE_HISTOGRAM: (text) => ({ "remote-write-histograms": truthOf(text) ? "native" : "classic" }),
   HTTP_HEADERS: (text) => ({ "remote-write-header": text.split(",").map((pair) => pair.replace(":", "=")) }),
   TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
   // Our own series are always marked as stale when they end, and the output of k6's series reads this itself.
@@ -101,10 +102,6 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">, hasK6Names:
     throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
   if (headers.length > 0) values["remote-write-header"] = [...(values["remote-write-header"] ?? []), ...headers];
   return values;
-}
-
-function isTrue(text: string): boolean {
-  return /^(1|t|true)$/i.test(text);
 }
 
 function intervalMsOf(text: string): number {

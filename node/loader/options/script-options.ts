@@ -1,39 +1,23 @@
 // The flags that commands accept for k6 scripts. They have k6's names, and override the script's options.
 
+import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "../../plan/document/k6-option-table.ts";
 import type { OptionSpec, Values } from "./spec.ts";
 
-const flag = <N extends string>(name: N, help: string) =>
-  ({ name, type: "boolean", default: false, help, flagOnly: true }) as const;
-const text = <N extends string>(name: N, value: string, help: string) =>
-  ({ name, type: "string", default: null, value, help, flagOnly: true }) as const;
-const list = <N extends string>(name: N, value: string, help: string) =>
-  ({ name, type: "list", default: [], value, help, flagOnly: true }) as const;
-const count = <N extends string>(name: N, help: string) =>
-  ({ name, type: "integer", default: null, value: "N", min: 0, help, flagOnly: true }) as const;
+function specOf(option: Option): OptionSpec & { readonly name: FlagOfRun } {
+  const { type, short } = option;
+  const common = { name: option.flag as FlagOfRun, help: option.help!, flagOnly: true, ...(short && { short }) };
+  if (type === "boolean") return { ...common, type, default: false };
+  const withValue = { ...common, value: placeholderOf(option)!, default: null };
+  if (type === "integer") return { ...withValue, type, min: 0 };
+  return type === "stages" ? { ...withValue, type: "list", default: [] } : { ...withValue, type: "string" };
+}
 
-export const NO_CONNECTION_REUSE = flag("no-connection-reuse", "open a connection for each request of a script or URL");
+/** Only scripts use these flags, except that a URL takes the one below too. */
+export const SCRIPT_OPTIONS = Object.values(OPTIONS)
+  .filter(({ isInRun }) => isInRun)
+  .map(specOf);
 
-/** Only scripts use these flags, except that a URL takes the one above too. */
-export const SCRIPT_OPTIONS = [
-  { ...count("iterations", "run this many iterations of a script, shared among its VUs"), short: "i" },
-  { ...list("stage", "DURATION:VUS", "add a stage in which a script's VUs ramp to this number"), short: "s" },
-  flag("no-thresholds", "ignore a script's thresholds"),
-  flag("no-setup", "do not run a script's setup()"),
-  flag("no-teardown", "do not run a script's teardown()"),
-  flag("insecure-skip-tls-verify", "do not verify the certificates of a script's targets"),
-  text("user-agent", "TEXT", "the User-Agent header of a script's requests"),
-  count("max-redirects", "a script's requests follow at most this many redirects"),
-  count("batch", "http.batch() sends at most this many requests at once"),
-  count("batch-per-host", "http.batch() sends at most this many requests to one host at once"),
-  NO_CONNECTION_REUSE,
-  flag("no-vu-connection-reuse", "close a VU's connections after each iteration of a script"),
-  flag("discard-response-bodies", "do not keep the bodies of a script's responses"),
-  { ...flag("throw", "make a script's failed requests throw exceptions"), short: "w" },
-  text("min-iteration-duration", "DURATION", "a VU waits until its iteration of a script has taken this long"),
-  text("summary-trend-stats", "LIST", "the statistics of trends in handleSummary(), such as avg,p(99)"),
-  text("summary-time-unit", "UNIT", "the unit of times in handleSummary(): s, ms or us"),
-  flag("no-usage-report", "accepted as in k6; loadswarm never reports usage"),
-] as const satisfies readonly OptionSpec[];
+export const NO_CONNECTION_REUSE = SCRIPT_OPTIONS.find(({ name }) => name === "no-connection-reuse")!;
 
 /** The commands that take scripts share the last of these flags with plans. The duration is in milliseconds. */
 export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> & {

@@ -1,18 +1,9 @@
 // Writes options as k6 does in `inspect`, in archives and in `exec.test.options`: with every key, and null if it is unset.
 
 import { readDuration } from "../syntax/units.ts";
+import { OPTIONS } from "./k6-option-table.ts";
 
 type Entries = Record<string, unknown>;
-
-const KEYS =
-  "paused vus duration iterations stages scenarios executionSegment executionSegmentSequence noSetup setupTimeout " +
-  "noTeardown teardownTimeout rps dns maxRedirects userAgent batch batchPerHost httpDebug insecureSkipTLSVerify " +
-  "tlsCipherSuites tlsVersion tlsAuth throw thresholds blacklistIPs blockHostnames hosts noConnectionReuse " +
-  "noVUConnectionReuse minIterationDuration ext summaryTrendStats summaryTimeUnit systemTags tags " +
-  "metricSamplesBufferSize noCookiesReset discardResponseBodies";
-
-/** k6 1.2 does not write the last two, and ignores them in an archive. */
-const KEYS_IF_SET = ["cloud", "handleSummaryTimeout", "features"];
 
 const SCENARIO_KEYS = "executor startTime gracefulStop env exec tags";
 const EXECUTOR_KEYS = new Map([
@@ -55,9 +46,11 @@ export function derivedOptions(options: Readonly<Entries>): Entries {
 
 export function asK6Writes(options: Readonly<Entries>): Entries {
   const { scenarios, thresholds, systemTags, dns = {} } = options as Record<string, Entries | undefined>;
-  const keys = [KEYS, ...KEYS_IF_SET.filter((key) => key in options)].join(" ");
+  const keys = Object.entries(OPTIONS)
+    .filter(([key, { written }]) => written === undefined || (written === "if set" && key in options))
+    .map(([key]) => key);
   return {
-    ...filled(keys, options),
+    ...filled(keys.join(" "), options),
     scenarios: mapped(scenarios, (scenario) => {
       const own = EXECUTOR_KEYS.get(String((scenario as Entries).executor)) ?? "";
       return { ...filled(`${SCENARIO_KEYS} ${own}`, scenario as Entries), ...picked(scenario as Entries, "options") };

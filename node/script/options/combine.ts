@@ -1,9 +1,10 @@
 // Combines a script's options with k6's variables and flags. A flag overrides a variable, which overrides the script,
 // which overrides k6's configuration file.
 
+import { type Option, OPTIONS } from "../../plan/document/k6-option-table.ts";
 import { didYouMean } from "../../plan/syntax/suggest.ts";
-import { type Option, OPTIONS } from "./table.ts";
-import { type Entries, objectOf, OptionError } from "./values.ts";
+import { FROM_ITEMS, READERS } from "./readers.ts";
+import { anything, type Entries, objectOf, OptionError } from "./values.ts";
 
 export interface OptionSources {
   /** The script's export `options`. */
@@ -35,7 +36,8 @@ export const FEATURES: Readonly<Record<string, string>> = {
 /** A source that sets one of these options replaces all of them. */
 const LOAD = ["duration", "iterations", "stages", "scenarios"];
 
-const readOptions = objectOf(Object.fromEntries(Object.entries(OPTIONS).map(([name, { read }]) => [name, read])));
+const readerOf = ({ type }: Option) => (type === undefined ? anything : READERS[type]);
+const readOptions = objectOf(Object.fromEntries(Object.entries(OPTIONS).map(([name, row]) => [name, readerOf(row)])));
 
 /** Returns the options that have an effect, under k6's names. @throws OptionError */
 export function combineOptions(sources: OptionSources, warn: Warn): Entries {
@@ -45,8 +47,7 @@ export function combineOptions(sources: OptionSources, warn: Warn): Entries {
     if (why !== undefined) warn(`${source} has no effect: ${why}`);
     return why === undefined;
   });
-  if (options.paused === true)
-    throw new OptionError(["paused"], "cannot be used, because nothing could resume the run; start it when it is due");
+  if (options.paused === true) throw new OptionError(["paused"], `cannot be used, because ${OPTIONS.paused!.refused}`);
   return options;
 }
 
@@ -111,10 +112,10 @@ function fromObject(written: Readonly<Entries>, prefix: string, warn: Warn, keep
 function fromVariables(variables: OptionSources["variables"], keeps: Filter): Entries {
   const layer: Entries = {};
   for (const [name, option] of Object.entries(OPTIONS)) {
-    const { variable } = option;
-    const value = variable === undefined ? undefined : variables[variable];
-    if (value === undefined || value === "" || !keeps(name, variable!)) continue;
-    layer[name] = readGiven(option, option.fromItems === undefined ? value : value.split(","), variable!);
+    const variable = `K6_${name.replace(/(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g, "_").toUpperCase()}`;
+    const value = option.hasNoVariable ? undefined : variables[variable];
+    if (value === undefined || value === "" || !keeps(name, variable)) continue;
+    layer[name] = readGiven(option, option.type && FROM_ITEMS[option.type] ? value.split(",") : value, variable);
   }
   return layer;
 }
@@ -123,6 +124,8 @@ function fromVariables(variables: OptionSources["variables"], keeps: Filter): En
 export function fromFlags(flags: Readonly<Entries>): Entries {
   const layer: Entries = {};
   for (const [name, option] of Object.entries(OPTIONS)) {
+    // The command reads these flags itself.
+    if (option.type === undefined || option.commands === "run") continue;
     const value = option.flag === undefined ? null : (flags[option.flag] ?? null);
     if (value === null || value === false || (Array.isArray(value) && value.length === 0)) continue;
     layer[name] = readGiven(option, value, `--${option.flag}`);
@@ -131,7 +134,8 @@ export function fromFlags(flags: Readonly<Entries>): Entries {
 }
 
 /** The last value of a flag that was repeated wins, unless the flag takes a list. */
-function readGiven({ read, fromItems }: Option, value: unknown, source: string): unknown {
+function readGiven(option: Option, value: unknown, source: string): unknown {
   const items = [value].flat() as string[];
-  return read(fromItems === undefined ? items.at(-1) : fromItems(items), [source]);
+  const fromItems = option.type && FROM_ITEMS[option.type];
+  return readerOf(option)(fromItems === undefined ? items.at(-1) : fromItems(items), [source]);
 }

@@ -1,5 +1,6 @@
 // Reads the values of k6's options, which are more lenient than a plan's: numbers may be text, and names have any case.
 
+import { truthOf } from "../../common/truth.ts";
 import { type Path, pathText } from "../../plan/syntax/diagnostics.ts";
 import { shown } from "../../plan/syntax/read-result.ts";
 import { formatDuration, readDuration } from "../../plan/syntax/units.ts";
@@ -27,11 +28,10 @@ export const integer: Reader = (value, path) => {
   return Number.isSafeInteger(number) && Number(number) >= 0 ? number : refuse(value, path, "a whole number from 0");
 };
 
-export const boolean: Reader = (value, path) => {
-  const text = typeof value === "string" ? value.toLowerCase() : value;
-  if (text === true || text === "true" || text === "1") return true;
-  return text === false || text === "false" || text === "0" ? false : refuse(value, path, "true or false");
-};
+export const boolean: Reader = (value, path) =>
+  typeof value === "boolean"
+    ? value
+    : (truthOf(typeof value === "string" ? value : "") ?? refuse(value, path, "true or false"));
 
 export const text: Reader = (value, path) => (typeof value === "object" ? refuse(value, path, "text") : String(value));
 

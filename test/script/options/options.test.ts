@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { describe, it } from "node:test";
+import { OPTIONS } from "../../../node/plan/document/k6-option-table.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { combineOptions } from "../../../node/script/options/combine.ts";
 import { documentOf, inTermsOfOptions } from "../../../node/script/options/document.ts";
-import { OPTIONS } from "../../../node/script/options/table.ts";
 import { OptionError } from "../../../node/script/options/values.ts";
 import { forSeeds } from "../../support/random.ts";
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { LoadswarmError } from "../../../common/errors.ts";
-import { OPTIONS } from "../../../script/options/table.ts";
+import { OPTIONS } from "../../../plan/document/k6-option-table.ts";
 import type { Io } from "../../io.ts";
 import { warn } from "../../warnings.ts";
 import { defaultConfigFile } from "./config-file.ts";

@@ -1,11 +1,12 @@
 // Reads those of k6's settings that are not options of a script, from a flag or else from its K6_ variable.
 
+import { truthOf } from "../../../common/truth.ts";
 import type { K6Command } from "../../../loader/options/script-options.ts";
 import { fromFlags } from "../../../script/options/combine.ts";
 import { OptionError } from "../../../script/options/values.ts";
 import type { Io } from "../../io.ts";
 import { warn } from "../../warnings.ts";
-import { type PeerArguments, truthOf } from "../flag-table.ts";
+import type { PeerArguments } from "../flag-table.ts";
 import { type ConfigFile, readConfigFile } from "./config-file.ts";
 import { CommandLineError } from "./errors.ts";
 

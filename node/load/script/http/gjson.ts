@@ -1,5 +1,6 @@
 // Evaluates the selector of `response.json()`, which has the path syntax of GJSON, on parsed JSON.
 
+import { truthOf } from "../../../common/truth.ts";
 import type { PathStep } from "../../session/json-scanner.ts";
 
 type Json = unknown;
@@ -170,10 +171,10 @@ function matcherOf(query: string): (item: Json) => boolean {
 function isTruthy(value: Json, test: string): boolean {
   if (test === "*") return value !== undefined;
   if (test === "null") return value === undefined || value === null;
-  const text = typeof value === "string" ? value.toLowerCase() : null;
+  const text = typeof value === "string" ? value : null;
   if (test === "true")
-    return value === true || (typeof value === "number" && value !== 0) || /^(?:1|t|true)$/.test(text ?? "");
-  return test === "false" && (text === null ? !value : /^(?:0|f|false)$/.test(text));
+    return value === true || (typeof value === "number" && value !== 0) || truthOf(text ?? "") === true;
+  return test === "false" && (text === null ? !value : truthOf(text) === false);
 }
 
 function compares(value: Json, operator: string, operand: string): boolean {

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { ARCHIVE_FLAGS, GLOBAL_FLAGS, RUN_FLAGS } from "../../../../node/cli/peers/k6/flags.ts";
-import { OPTIONS } from "../../../../node/script/options/table.ts";
+import { OPTIONS } from "../../../../node/plan/document/k6-option-table.ts";
 import { scriptFile } from "../../../load/sandbox/support.ts";
 import { FakeIo, runCli } from "../../fake-io.ts";
 
