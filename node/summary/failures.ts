@@ -1,7 +1,7 @@
 // Describes failures in the words that all outputs share.
 
 import type { Failure, Summary } from "../core/summary-type.ts";
-import { OTHER, THREAD_CRASH } from "../metrics/series/series.ts";
+import { OTHER, PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
 
 /** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
 export function causeOf({ kind, status, reason: text }: Failure): string {
@@ -13,7 +13,7 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   if (kind === "check") return `check failed: ${reason}${answered}`;
   if (kind === "iteration_failed") return `iteration ended as failed: ${reason}`;
   if (kind === "data_exhausted") return "the table ran out of rows";
-  if (kind === THREAD_CRASH) return `crashed: ${onOneLine(reason)}`;
+  if (kind === THREAD_CRASH || kind === PROCESS_CRASH) return `crashed: ${onOneLine(reason)}`;
   if (kind === "test_fail") return `test.fail(): ${withoutPrefix(reason)}`;
   if (kind === "missing_capture") return `capture found nothing: ${reason}${answered}`;
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;

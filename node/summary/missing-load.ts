@@ -2,7 +2,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
-import { THREAD_CRASH } from "../metrics/series/series.ts";
+import { PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
 import { intervalS } from "./chart.ts";
 import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
@@ -78,11 +78,19 @@ function missedIterations({ iterations, generator, state, refusals }: Summary): 
   return [`${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`];
 }
 
-function lostVuTime({ vuTime, refusals, failedIterations, script }: Summary): string[] {
+function lostVuTime({ vuTime, refusals, failedIterations, script, failures = [], agents }: Summary): string[] {
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
   const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(lostSeconds / plannedSeconds)})`;
+  const crashes = failures.filter(({ kind }) => kind === PROCESS_CRASH);
+  if (crashes.length > 0) {
+    const { name, reason } = crashes[0]!;
+    const count = crashes.reduce((sum, one) => sum + one.count, 0);
+    const others = agents.lost > 0 ? ", some of them by agents that were lost" : "";
+    const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
+    return [`${what}: that happened ${timesText(count)}, and ${share} were not run${others}`];
+  }
   // A VU that finds no row waits, so the table is the likely cause and the agents are not.
   if (failedIterations?.dataExhausted) return [`${share} were not run`];
   const reason = `${share} were lost by the generator`;

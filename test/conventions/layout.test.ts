@@ -64,6 +64,7 @@ const LAYERS: Record<string, string[]> = {
   "node/load": [
     "engine.ts",
     "locust sandbox",
+    "child",
     "threads",
     "executors",
     "artillery",

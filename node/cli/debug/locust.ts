@@ -54,7 +54,7 @@ export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values
     env: { ...io.env, ...locust.env },
     input: { settings, guard: networksOf(guard), tasks: TASKS },
     timeoutMs: TIMEOUT_MS,
-    onOutput: (line) => io.stderr.write(`${masking.text(line)}\n`),
+    onOutput: (line, _, end) => io.stderr.write(masking.text(line) + end),
   })) as { entries: Entry[] } | { error: Fault };
   if ("error" in result) throw errorOfFault(result.error);
   for (const entry of result.entries)

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { LoadswarmError } from "../../common/errors.ts";
+import { keepText, readLines } from "../../load/child/output.ts";
 import { call, fetchMembers } from "../client/client.ts";
 import { agentCompileCache, MALLOC } from "../heap.ts";
 
@@ -14,6 +15,9 @@ const READY_MS = 20_000;
 /** A child gets SIGKILL this long after SIGTERM, which leaves time for the view change of a graceful leave. */
 const LEAVE_MS = 8000;
 const MAX_TAIL = 4000;
+
+/** The end of a child's stderr. */
+type Tail = { readonly text: string };
 
 export interface SpawnOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -115,7 +119,7 @@ export class AgentProcesses {
     });
     this.#children.add(child);
     child.once("exit", () => this.#children.delete(child));
-    const log = new Tail(child);
+    const log = keepText(child.stderr!, "last", MAX_TAIL);
     const ready = await readyLine(child, name, log);
     return new AgentProcess(name, child, ready, log);
   }
@@ -135,23 +139,11 @@ export class AgentProcesses {
   }
 }
 
-/** Keeps the end of a child process's stderr. */
-class Tail {
-  text = "";
-
-  constructor(child: ChildProcess) {
-    child.stderr!.on("data", (chunk) => {
-      this.text = (this.text + String(chunk)).slice(-MAX_TAIL);
-    });
-  }
-}
-
 async function readyLine(
   child: ChildProcess,
   name: string,
   log: Tail,
 ): Promise<{ member: string; api: string; listen: string }> {
-  let line = "";
   const failed = (why: string): LoadswarmError =>
     new LoadswarmError("INTERNAL", `${name} ${why}`, log.text.trim() || "It wrote nothing to stderr.");
   return new Promise((resolve, reject) => {
@@ -161,13 +153,11 @@ async function readyLine(
       clearTimeout(timer);
       reject(failed(`exited before it was ready (${signal ?? `exit code ${code}`})`));
     });
-    child.stdout!.on("data", (chunk) => {
-      if (line.includes("\n")) return;
-      line += String(chunk);
-      if (!line.includes("\n")) return;
+    // Only the first line counts, because a promise is settled once.
+    readLines(child.stdout!, MAX_TAIL, (line) => {
       clearTimeout(timer);
       try {
-        resolve(JSON.parse(line.slice(0, line.indexOf("\n"))));
+        resolve(JSON.parse(line));
       } catch {
         reject(failed(`printed something other than its ready line: ${line.slice(0, 200)}`));
       }

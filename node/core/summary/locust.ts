@@ -1,6 +1,6 @@
 // Builds the part of a summary from which Locust's own code makes its tables and files.
 
-import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { BOUNDS, type SketchData } from "../../metrics/sketch.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { LocustResults, Summary } from "../summary-type.ts";
@@ -23,7 +23,7 @@ export function locustOf({ readings }: Merged, plan: Plan): Pick<Summary, "locus
   });
   const failures = readings.failures.all.filter(({ value }) => value.count > 0);
   const thrown = failures.filter((series) => tagOf(series, "kind") === "exception");
-  const failed = failures.filter((series) => tagOf(series, "kind") !== "exception");
+  const failed = failures.filter((series) => !["exception", PROCESS_CRASH].includes(tagOf(series, "kind")));
   const errors = groups(failed, ["name", "method", "reason"]).map(([[name, method, error], series]) => {
     return { name, method, error, count: sum(series.map(({ value }) => value.count)) };
   });

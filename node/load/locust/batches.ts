@@ -7,6 +7,7 @@ import type { Arena } from "../recording/arena.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import { maskCredentials } from "../session/masking.ts";
 import type { Batch, Floats } from "./messages.ts";
+import { lastRampOf } from "./user-schedule.ts";
 
 /** A message keeps this much of its start and a traceback this much of its end, since both travel in reports. */
 const MAX_MESSAGE_LENGTH = 1024;
@@ -34,23 +35,30 @@ export class BatchRecorder {
   readonly #arena: Arena;
   /** The values that thresholds select keep their series however many names the file produces. */
   readonly #selected: ReadonlySet<string>;
+  readonly #shown: (text: string) => string;
+  /** With `resetStats`, requests appear only in the results over time until the ramp that began at this time is over. */
+  #resetAfter: number | null;
 
-  constructor(arena: Arena, { thresholds }: Plan) {
+  constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {
+    const { thresholds, locust } = plan;
+    this.#shown = shown;
+    this.#resetAfter = locust!.resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
     this.#arena = arena;
     this.#selected = new Set(thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }
 
-  /** Requests that are not `counted` appear only in the results over time. */
-  record(batch: Batch, interval: number, atMs: number, isCounted: boolean): void {
+  record(batch: Batch, interval: number, atMs: number): void {
     const arena = this.#arena;
     const { series } = arena;
     for (let i = 0; i < batch.started; i++) arena.started(0, interval, null);
     for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
     for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
-    for (const entry of batch.requests) this.#requests(entry, interval, isCounted);
+    for (const entry of batch.requests) this.#requests(entry, interval, this.#resetAfter === null);
+    if (batch.spawned !== null && batch.spawned >= this.#resetAfter!) this.#resetAfter = null;
     for (const [name, text, place, traceback, count] of batch.exceptions) {
       const reason = messageOf(text) + (place === "" ? "" : ` (${place})`);
-      const texts = { name, reason, traceback: maskCredentials(traceback.slice(-MAX_TRACEBACK_LENGTH), null) };
+      const end = this.#shown(traceback).slice(-MAX_TRACEBACK_LENGTH);
+      const texts = { name, reason, traceback: maskCredentials(end, null) };
       const slot = this.#slot(FAILURES, "failures", { status: "0", kind: "exception" }, texts);
       for (let i = 0; i < count; i++) series.failure(slot);
     }

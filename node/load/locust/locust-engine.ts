@@ -1,79 +1,10 @@
 // The part of the load engine that runs locustfiles, each in Python processes of its own.
 
-import type { Assignment } from "../../plan/schedule/schedule.ts";
-import type { Plan } from "../../plan/types.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { RunInputs } from "../base/resources.ts";
-import type { Measured } from "../recording/report.ts";
-import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
+import { ChildEngine } from "../child/child-engine.ts";
 import { LocustRun, type LocustRunOptions } from "./locust-run.ts";
 
-/** An agent that is not ready is asked again every few seconds, and each try costs a second of CPU time. */
-const RETRY_MS = 30_000;
-
-export class LocustEngine implements ProcessEngine {
-  readonly #options: LocustRunOptions;
-  readonly #runs = new Map<string, LocustRun>();
-  readonly #failures = new Map<string, { readonly error: unknown; readonly untilMs: number }>();
-  #pastCpuSeconds = 0;
-
+export class LocustEngine extends ChildEngine {
   constructor(options: LocustRunOptions) {
-    this.#options = options;
-  }
-
-  async prepare(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
-    const failure = this.#failures.get(run);
-    if (failure !== undefined && monotonicMs() < failure.untilMs) throw failure.error;
-    const started = this.#runOf(run, plan, inputs);
-    await started.ready.catch(async (error: unknown) => {
-      await started.ended;
-      this.#failures.set(run, { error, untilMs: monotonicMs() + RETRY_MS });
-      throw error;
-    });
-  }
-
-  release(run: string): void {
-    this.#failures.delete(run);
-    this.#runs.get(run)?.release();
-  }
-
-  assign(assignment: Assignment): void {
-    // An agent gets a share only after it has prepared the run.
-    this.#runs.get(assignment.run)?.assign(assignment);
-  }
-
-  sendClock(): void {
-    for (const run of this.#runs.values()) run.sendClock();
-  }
-
-  measure(): Measured[] {
-    return [...this.#runs.values()].flatMap((run) => run.measure());
-  }
-
-  /** Python's connections are not counted. */
-  usage(): Usage {
-    const usage = { cpuSeconds: this.#pastCpuSeconds, residentBytes: 0, open: 0, made: 0, requests: 0 };
-    for (const run of this.#runs.values()) {
-      const { cpuSeconds, residentBytes } = run.usage();
-      usage.cpuSeconds += cpuSeconds;
-      usage.residentBytes += residentBytes;
-    }
-    return usage;
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.#runs.values()].map((run) => run.close()));
-  }
-
-  #runOf(id: string, plan: Plan, inputs: RunInputs): LocustRun {
-    const known = this.#runs.get(id);
-    if (known !== undefined) return known;
-    const run = new LocustRun(id, plan, inputs, this.#options);
-    this.#runs.set(id, run);
-    void run.ended.then(() => {
-      this.#pastCpuSeconds += run.usage().cpuSeconds;
-      this.#runs.delete(id);
-    });
-    return run;
+    super(options, (run, plan, inputs) => new LocustRun(run, plan, inputs, options));
   }
 }

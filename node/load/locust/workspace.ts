@@ -1,12 +1,12 @@
 // Decides where the Python processes of a run find its files, and which variables they get.
 
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { delimiter, dirname, join, relative, resolve } from "node:path";
 import type { LocustSettings, Plan } from "../../plan/types.ts";
 import type { RunInputs } from "../base/resources.ts";
-import { afterOwnExit, type Variables } from "./python.ts";
+import { copyOf } from "../child/process.ts";
+import type { Variables } from "./find-python.ts";
 
 export interface PythonSettings {
   readonly path: string;
@@ -27,7 +27,7 @@ export interface Workspace {
 export function createWorkspace(plan: Plan, files: RunInputs["files"], python: PythonSettings): Workspace {
   const locust = plan.locust!;
   const own = python.isLocal ? rootOfOriginals(plan) : null;
-  const { root, remove } = own === null ? copyOf(files, locust.cwd) : { root: own, remove() {} };
+  const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };
   const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
   // Python would look below the new home for the packages of `pip install --user`.
   const fresh = { PATH: path, HOME: root, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
@@ -54,30 +54,6 @@ function rootOfOriginals({ locust, files }: Plan): string | null {
   } catch {
     return null;
   }
-}
-
-function copyOf(files: RunInputs["files"], cwd: string): { root: string; remove(): void } {
-  const root = mkdtempSync(join(tmpdir(), "loadswarm-locust-"));
-  const cancel = afterOwnExit('rm -rf "$1"', root);
-  const remove = (): void => {
-    try {
-      rmSync(root, { recursive: true, force: true });
-      cancel();
-    } catch {
-      // The shell tries again when the agent ends.
-    }
-  };
-  try {
-    mkdirSync(join(root, cwd), { recursive: true });
-    for (const [name, bytes] of Object.entries(files)) {
-      mkdirSync(dirname(join(root, name)), { recursive: true });
-      writeFileSync(join(root, name), new Uint8Array(bytes));
-    }
-  } catch (error) {
-    remove();
-    throw error;
-  }
-  return { root, remove };
 }
 
 function userBase(): string | undefined {

@@ -3,15 +3,16 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
+import { keepText } from "../child/output.ts";
+import { watchSilence } from "../child/supervision.ts";
 import { lowerHelperThreads } from "../threads/helper-threads.ts";
 import type { FromSandbox, Purpose, ToSandbox, Usage } from "./messages.ts";
 import { restrictionsOf } from "./restrictions.ts";
 
 /** A renewal of the lease waits behind at most one chunk of a file, and so does the agent's main thread. */
 const CHUNK_BYTES = 1024 * 1024;
-const CHECK_INTERVAL_MS = 1000;
-/** A sandbox is killed after this many checks without a message. With fewer, an overloaded machine would kill it. */
-const MAX_SILENT_CHECKS = 20;
+/** A sandbox is killed after this long without a message. With less, an overloaded machine would kill it. */
+const MAX_SILENT_SECONDS = 20;
 /** This much of a sandbox's stderr is kept to explain its death. */
 const MAX_STDERR_LENGTH = 4096;
 
@@ -45,8 +46,6 @@ export class Sandbox {
   readonly #sentFiles = new Set<string>();
   #queue: Promise<unknown> = Promise.resolve();
   #why: string | null = null;
-  #stderr = "";
-  #silentChecks = 0;
 
   constructor(purpose: Purpose, { hasNetwork, memoryBytes, onMessage }: SandboxOptions) {
     const { execArgv, env, cwd } = restrictionsOf(hasNetwork);
@@ -58,9 +57,9 @@ export class Sandbox {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
     this.#child = child;
-    child.stderr?.on("data", (chunk) => (this.#stderr = `${this.#stderr}${chunk}`.slice(0, MAX_STDERR_LENGTH)));
+    const stderr = child.stderr ? keepText(child.stderr, "first", MAX_STDERR_LENGTH) : { text: "" };
     child.on("message", (message: FromSandbox) => {
-      this.#silentChecks = 0;
+      heard();
       if (message.kind === "ending") this.#why = message.why;
       else if (message.kind !== "usage") onMessage(message);
       else {
@@ -68,13 +67,13 @@ export class Sandbox {
         this.usage = message.usage;
       }
     });
-    const checks = setInterval(() => {
-      if (++this.#silentChecks > MAX_SILENT_CHECKS) void this.kill("it no longer responded");
-    }, CHECK_INTERVAL_MS).unref();
     this.ended = new Promise<string>((resolve) => {
       child.on("error", (error) => child.pid === undefined && resolve(`it could not be started: ${error.message}`));
-      child.on("close", (code, signal) => resolve(this.#why ?? reasonOf(code, signal, this.#stderr)));
-    }).finally(() => clearInterval(checks));
+      child.on("close", (code, signal) => resolve(this.#why ?? reasonOf(code, signal, stderr.text)));
+    });
+    const heard = watchSilence(this.ended, (seconds) => {
+      if (seconds > MAX_SILENT_SECONDS) void this.kill("it no longer responded");
+    });
     void this.sendNow({ ...purpose, memoryBytes });
   }
 

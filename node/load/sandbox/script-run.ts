@@ -6,6 +6,7 @@ import { type Assignment, mergeSegments } from "../../plan/schedule/schedule.ts"
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import { Restarts } from "../child/supervision.ts";
 import type { Measured } from "../recording/report.ts";
 import { interruptedText } from "../threads/crash-report.ts";
 import type { EngineListener } from "../threads/listener.ts";
@@ -13,9 +14,6 @@ import type { PhaseJob } from "../threads/phase.ts";
 import type { EngineSandbox } from "./engine-sandbox.ts";
 import type { FromSandbox } from "./messages.ts";
 import { RunResults } from "./run-results.ts";
-
-/** A sandbox that has died is replaced after this time, which prevents a tight crash loop. */
-const RESTART_DELAY_MS = 500;
 
 export interface ScriptRunHost {
   readonly member: string;
@@ -34,7 +32,7 @@ interface Load {
   readonly results: RunResults;
   isResumed: boolean;
   isAborted: boolean;
-  restart: NodeJS.Timeout | null;
+  readonly restarts: Restarts;
 }
 
 export class ScriptRun {
@@ -69,14 +67,14 @@ export class ScriptRun {
       results: new RunResults(assignment, this.#host.member),
       isResumed: false,
       isAborted: false,
-      restart: null,
+      restarts: new Restarts(),
     });
     // A run that has begun keeps its start, as it does in the sandbox.
     const hasBegun = this.#host.clock.nowMs() >= load.assignment.startAtMs;
     const { startAtMs } = hasBegun ? load.assignment : assignment;
     const segments = mergeSegments(load.assignment.segments, assignment.segments);
     load.assignment = { ...assignment, startAtMs, segments };
-    if (load.restart === null) this.#send(load, { ...assignment, startAtMs });
+    if (!load.restarts.isWaiting) this.#send(load, { ...assignment, startAtMs });
   }
 
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
@@ -140,16 +138,15 @@ export class ScriptRun {
     const isOver = clock.nowMs() >= Math.min(endAtMs, startAtMs + endMs(plan));
     if (isOver || load.isAborted || this.#isClosed) return this.#giveUp(load);
     load.isResumed ||= clock.nowMs() >= startAtMs;
-    if (load.restart !== null) clearTimeout(load.restart);
-    load.restart = setTimeout(() => {
-      load.restart = null;
-      this.#send(load, load.assignment);
-    }, RESTART_DELAY_MS);
+    if (!load.restarts.schedule(() => this.#send(load, load.assignment))) {
+      listener.onAbort?.(this.#run, `the script's process kept ending (${why})`);
+      return this.#giveUp(load);
+    }
     listener.onSnapshot(load.results.snapshot(clock.nowMs(), false));
   }
 
   #giveUp(load: Load): void {
-    if (load.restart !== null) clearTimeout(load.restart);
+    load.restarts.cancel();
     this.#load = null;
     this.#host.listener.onSnapshot(load.results.snapshot(this.#host.clock.nowMs(), true));
     this.#finished(load);

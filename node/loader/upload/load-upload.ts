@@ -6,11 +6,11 @@ import { mkdir, mkdtemp, realpath, rm } from "node:fs/promises";
 import { constants, setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
-import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { keepText } from "../../load/child/output.ts";
 import { restrictionsOf } from "../../load/sandbox/restrictions.ts";
 
 const PROGRAM = fileURLToPath(new URL("./main.ts", import.meta.url));
@@ -20,6 +20,8 @@ const MAX_RUNNING = 2;
 const MAX_WAITING = 16;
 /** The time covers the transfer and a script's init code, which may itself take a minute. */
 const TIMEOUT_MS = 120_000;
+/** The result holds a plan, which is far shorter. */
+const MAX_RESULT_LENGTH = 2 ** 27;
 
 export interface Upload extends Omit<UploadJob, "results"> {
   readonly body: Readable;
@@ -91,10 +93,12 @@ async function runProgram(upload: Upload, root: string, results: string | null):
   yieldToAgent(child.pid);
   // A process that refuses an upload early closes its input.
   body.pipe(child.stdin).on("error", () => body.resume());
+  const [output, errors] = [keepText(child.stdout, "first", MAX_RESULT_LENGTH), keepText(child.stderr, "first", 500)];
   try {
-    const [output, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
-    if (code === 0) return JSON.parse(output);
-    const message = `the process that read the upload died: ${errors.trim().slice(0, 500) || child.signalCode}`;
+    const [code] = await once(child, "close");
+    if (code === 0 && output.text.length < MAX_RESULT_LENGTH) return JSON.parse(output.text);
+    const why = code === 0 ? "its result is too large" : errors.text.trim() || child.signalCode;
+    const message = `the process that read the upload died: ${why}`;
     throw new LoadswarmError("INTERNAL", message, "use `loadswarm publish`, which reads the files on your machine");
   } catch (cause) {
     if (!timeout.aborted) throw cause;

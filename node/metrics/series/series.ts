@@ -158,3 +158,5 @@ export const MAX_SAMPLE_BYTES = 256;
 
 /** A failure of this kind counts load threads that crashed or had to be ended, and no requests. */
 export const THREAD_CRASH = "thread_crash";
+/** A failure of this kind counts the child processes of a test that ended under load. The name says whose they were. */
+export const PROCESS_CRASH = "process_crash";

@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { describe, it } from "node:test";
+import { EXIT } from "../../../node/common/errors.ts";
+import { exitCode } from "../../../node/summary/exit-code.ts";
+import { verdictOf } from "../../../node/summary/verdict.ts";
 import { LOCUST_2 } from "../../support/python.ts";
 import { until } from "../../support/until.ts";
 import { isRunning, publish, runOnAgent, startOwnAgent, startTarget } from "./support.ts";
@@ -57,6 +60,7 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
   for (const [name, reason] of [
     ["Crashing", /it ended with exit code 3/],
     ["Hanging", /it did not respond for 10 s/],
+    ["Flooding", /it sent a message of more than 128 MiB/],
   ]) {
     it(`replaces the process of the class ${name}, and counts its users as lost meanwhile`, LOCUST_2, async () => {
       using target = await startTarget();
@@ -74,6 +78,36 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
       assert.deepEqual([...pidsOf(target)].filter(isRunning), []);
     });
   }
+
+  it("waits ever longer to replace a process that keeps ending, and then aborts the run", LOCUST_2, async () => {
+    using target = await startTarget();
+    const { summary } = await runOnAgent(trouble(target, "AlwaysCrashing"));
+    const times = target.to("/here").map(({ atMs }) => atMs);
+    assert.equal(pidsOf(target).size, 5);
+    for (const [i, ms] of [500, 1000, 2000, 4000].entries()) assert.ok(times[i + 1] - times[i] >= ms, `${times}`);
+    assert.match(verdictOf(summary).headline, /the locustfile's process kept ending \(exit code 3\)/);
+    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator/);
+    assert.equal(summary.generator.verdict, "ok");
+    assert.notEqual(exitCode(summary), 0);
+  });
+
+  it("blames the locustfile for the lost time of a run that ends before that limit", LOCUST_2, async () => {
+    using target = await startTarget();
+    const { summary } = await runOnAgent(trouble(target, "AlwaysCrashing", { duration: "4s" }));
+    assert.match(verdictOf(summary).headline, /^the locustfile's process (kept ending|ended) \(exit code 3\)/);
+    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator/);
+    assert.deepEqual(
+      [exitCode(summary), summary.generator.verdict, summary.locust.errors],
+      [EXIT.rateNotMet, "ok", []],
+    );
+  });
+
+  it("survives a printed line of 600 MiB", LOCUST_2, async () => {
+    using target = await startTarget();
+    const { summary, log } = await runOnAgent(trouble(target, "Printing"));
+    assert.deepEqual([summary.state, target.to("/printed").length], ["finished", 1]);
+    assert.match(log, /^info x+…$/m);
+  });
 
   it("calls the generator the bottleneck if Python is saturated", LOCUST_2, async () => {
     using target = await startTarget();

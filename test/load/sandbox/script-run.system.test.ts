@@ -1,6 +1,7 @@
 // Tests scripts in the load engine: what reaches the target, and what a runaway or killed script costs.
 
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
@@ -146,4 +147,17 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     run.engine.release("run-1");
     await once(run.child, "exit");
   });
+});
+
+// This kills every new process, so no other test may run beside it.
+it("aborts a script whose process keeps ending", async () => {
+  await using target = await startTarget();
+  await using run = await prepared(await endless(target.url));
+  run.start();
+  const onSpawn = ({ process }) => setImmediate(() => process.kill("SIGKILL"));
+  subscribe("child_process", onSpawn);
+  run.child.kill("SIGKILL");
+  await run.done.finally(() => unsubscribe("child_process", onSpawn));
+  assert.equal(run.lines.filter((line) => /process of the script has ended/.test(line)).length, 5);
+  assert.match(run.aborts.join(), /^the script's process kept ending \(it was killed/);
 });

@@ -23,6 +23,8 @@ const PROMPT_AFTER_MS = 2000;
 const PROMPT_EVERY_MS = 250;
 /** A forward to a silent node never opens, so this delays the move to the next pod. It must allow for a slow plug-in. */
 const FORWARD_TIMEOUT_MS = 10_000;
+/** A list of 10,000 pods is shorter. */
+const MAX_OUTPUT_LENGTH = 256 * 2 ** 20;
 
 export interface Forward {
   readonly port: number;
@@ -85,7 +87,7 @@ export class Kubectl {
     let start: string | null = "";
     const kubectl = new KubectlProcess(args, this.#io.env, false, (text) => {
       if (start === null) return;
-      const [, port] = /^Forwarding from 127\.0\.0\.1:(\d+) /m.exec((start += text)) ?? [];
+      const [, port] = /^Forwarding from 127\.0\.0\.1:(\d+) /m.exec((start = start.slice(-1000) + text)) ?? [];
       if (port !== undefined) resolve(Number(port));
     });
     void kubectl.ended.then(() => resolve("ended"));
@@ -126,7 +128,8 @@ export class Kubectl {
     const kubectl = new KubectlProcess([...args, "--output=json"], this.#io.env, hasTerminal, (text) => {
       if (stdout === "" && text.startsWith("Please enter"))
         giveUp(notLoggedIn("the context has no credentials", this.place));
-      stdout += text;
+      if (stdout.length <= MAX_OUTPUT_LENGTH) stdout += text;
+      else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     });
     const sinceMs = performance.now();
     let shown = "";

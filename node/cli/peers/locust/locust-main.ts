@@ -2,7 +2,8 @@
 
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { OwnOption } from "../../../common/locust-form.ts";
-import { PythonProcess } from "../../../load/locust/python.ts";
+import { MessageProcess, type OnOutput } from "../../../load/child/process.ts";
+import { pythonCommand } from "../../../load/locust/python.ts";
 import { errorOfFault, type Fault, type Inspection } from "../../../loader/sources/locust/inspection.ts";
 import type { Io } from "../../io.ts";
 import type { Options } from "./flags.ts";
@@ -33,14 +34,15 @@ export class LocustMain implements Disposable {
   readonly exited: Promise<number>;
   /** This is called when a listener of the file stops the runner. */
   onStop: () => void = () => {};
-  readonly #process: PythonProcess<Message, object>;
+  readonly #process: MessageProcess<Message>;
   #isResumed = false;
 
   constructor(python: string, job: { argv: readonly string[]; ourFlags: Record<string, boolean> }, io: Io) {
     const started = Promise.withResolvers<Started | number>();
     let code: number | null = null;
-    const onOutput = (line: string, stream: "stdout" | "stderr"): void => void io[stream].write(`${line}\n`);
-    this.#process = new PythonProcess({ python, module: "command", cwd: ".", env: io.env, onOutput }, (message) => {
+    const onOutput: OnOutput = (line, stream, end) => void io[stream].write(line + end);
+    const command = pythonCommand({ python, module: "command", cwd: ".", env: io.env });
+    this.#process = new MessageProcess(command, onOutput, (message) => {
       if (message.type === "loaded") started.resolve(message);
       else if (message.type === "stop") this.onStop();
       else if (message.type === "exit") code = message.code;
@@ -67,8 +69,9 @@ export class LocustMain implements Disposable {
     this.#isResumed = true;
   }
 
-  send(message: object): void {
-    this.#process.send(message);
+  /** A report has all results so far, so it replaces one that Locust has had no time to read. */
+  send(message: Readonly<Record<string, unknown>>): void {
+    this.#process.send(message, message["type"] === "report" ? "report" : undefined);
   }
 
   [Symbol.dispose](): void {

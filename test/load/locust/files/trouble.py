@@ -1,9 +1,10 @@
-"""Each class causes one kind of trouble. The first process that runs it does, and those after it behave."""
+"""Each class causes one kind of trouble. With `is_first`, only the first process that runs it does."""
 
 import os
 import subprocess
 import sys
 import time
+from contextlib import suppress
 
 from gevent import monkey
 from locust import HttpUser, constant, events, task
@@ -36,6 +37,28 @@ class Crashing(Base):
     def misbehave(self):
         if self.environment.stats.total.num_requests == 5 and is_first():
             os._exit(3)
+
+
+class AlwaysCrashing(Base):
+    def misbehave(self):
+        os._exit(3)
+
+
+class Flooding(Base):
+    def misbehave(self):
+        is_flooding = self.environment.stats.total.num_requests == 5 and is_first()
+        while is_flooding:
+            with suppress(BlockingIOError):
+                os.write(4, b"x" * 65536)
+
+
+class Printing(Base):
+    def on_start(self):
+        # This is longer than the longest string that Node can hold.
+        for _ in range(600):
+            sys.stdout.write("x" * 2**20)
+        self.client.get("/printed")
+        self.environment.runner.quit()
 
 
 class Hanging(Base):

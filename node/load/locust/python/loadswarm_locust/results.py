@@ -51,7 +51,8 @@ class Results(logging.Handler):
         frames = own_frames(tb)
         place = f"{shown_path(frames[-1].filename)}:{frames[-1].lineno}" if frames else ""
         function = frames[-1].name if frames else "locust"
-        self._exceptions[function, describe(exception), place, "".join(traceback.format_tb(tb))] += 1
+        text = describe(exception)[:MAX_TEXT_LENGTH]
+        self._exceptions[function, text, place, "".join(traceback.format_tb(tb))] += 1
 
     def emit(self, record: logging.LogRecord) -> None:
         if len(self._lines) >= MAX_LOG_LINES:

@@ -1,7 +1,8 @@
-// The load of one locustfile on this agent, from its first assignment to its final report. It tells each process which
+// The load of one test on this agent, from its first assignment to its final report. It tells each process which
 // users to run, and accounts for what they did.
 
 import { intervalMs } from "../../metrics/results.ts";
+import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { type Assignment, stripeAt } from "../../plan/schedule/schedule.ts";
@@ -10,17 +11,16 @@ import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
+import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
-import { BatchRecorder } from "./batches.ts";
-import type { Batch, Target } from "./messages.ts";
-import { lastRampOf, UserSchedule } from "./user-schedule.ts";
+import type { ChildBatch, ChildTest } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
 /** The number of users is compared with the schedule at this interval, counted from the start of the run. */
 const TICK_MS = 100;
 /** A report waits this long for the batches of its second, and so comes before the first batch of the next. */
 const REPORT_DELAY_MS = 100;
-/** Python stops its users if the agent is silent for this long, even in a run that needs no lease. */
+/** A process stops its users if the agent is silent for this long, even in a run that needs no lease. */
 const MAX_LEASE_MS = 10_000;
 /** A load that begins at most this long after the start of its run counts from that start. */
 const FRESH_START_MS = 250;
@@ -28,13 +28,12 @@ const FRESH_START_MS = 250;
 /** The state of one process, and of those that replace it. */
 interface Part {
   readonly arena: Arena;
-  readonly recorder: BatchRecorder;
+  readonly recorder: ReturnType<ChildTest["recorderOf"]>;
   readonly meter: VuMeter;
   share: MeteredShare;
   /** This is null while no process is ready. */
   worker: Worker | null;
   sent: string;
-  isCounted: boolean;
 }
 
 export interface LoadHost {
@@ -45,38 +44,34 @@ export interface LoadHost {
   onEnding(graceMs: number): void;
 }
 
-export class LocustLoad {
+export class ChildLoad {
   #assignment: Assignment;
   readonly #host: LoadHost;
   readonly #report: RunReport;
-  readonly #schedule: UserSchedule;
+  readonly #test: ChildTest;
   readonly #parts: Part[];
   readonly #widthMs: number;
-  /** With `resetStats`, requests count only after the ramp that began at this time. */
-  readonly #resetAfter: number | null;
   readonly #isLate: boolean;
   #timer: NodeJS.Timeout | undefined;
   #reportedSecond = 0;
   #isEnding = false;
 
-  constructor(assignment: Assignment, processes: number, host: LoadHost) {
+  constructor(assignment: Assignment, test: ChildTest, host: LoadHost) {
     const { run, plan, startAtMs } = assignment;
     this.#assignment = assignment;
     this.#host = host;
     this.#report = new RunReport(run, host.member, plan, startAtMs);
-    this.#schedule = new UserSchedule(plan);
+    this.#test = test;
     this.#widthMs = intervalMs(durationMs(plan));
-    this.#resetAfter = plan.locust!.resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
     const nowMs = host.clock.nowMs();
     this.#isLate = nowMs > startAtMs + FRESH_START_MS;
-    const metered = { scenario: this.#schedule.metered, index: 0, startAtMs, widthMs: this.#widthMs };
-    this.#parts = Array.from({ length: processes }, (_, index) => {
+    const metered = { scenario: test.metered, index: 0, startAtMs, widthMs: this.#widthMs };
+    this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
-      const share = shareOf(assignment, index, processes);
+      const share = shareOf(assignment, index, test.processes);
       const blocked = (): number => (this.#parts[index]!.worker === null ? Number.POSITIVE_INFINITY : 0);
       const meter = new VuMeter({ ...metered, arena, fromMs: this.#isLate ? nowMs : startAtMs, blocked }, share);
-      const recorder = new BatchRecorder(arena, plan);
-      return { arena, recorder, meter, share, worker: null, sent: "", isCounted: this.#resetAfter === null };
+      return { arena, recorder: test.recorderOf(arena), meter, share, worker: null, sent: "" };
     });
   }
 
@@ -107,25 +102,29 @@ export class LocustLoad {
   }
 
   /** A process has ended. It is not known to have run its users after its last batch. */
-  detach(index: number): void {
+  detach(index: number, crash: string | null): void {
     const part = this.#parts[index]!;
     part.worker = null;
     part.arena.abandon();
+    if (crash === null) return;
+    const { series } = part.arena;
+    const tags = reservedTags({ name: `${this.#test.subject}'s process`, status: "0", kind: PROCESS_CRASH });
+    const reason = { name: "reason", value: crash, isReserved: false };
+    series.failure(series.intern(seriesKey(FAILURES, [...tags, reason]), "failures"));
   }
 
-  take(index: number, worker: Worker, batch: Batch): void {
+  take(index: number, worker: Worker, batch: ChildBatch): void {
     const part = this.#parts[index]!;
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
-    part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs, part.isCounted);
-    part.isCounted ||= batch.spawned !== null && batch.spawned >= this.#resetAfter!;
+    part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
     part.meter.count(batch.isLast ? this.#host.clock.nowMs() : atMs, this.#lease());
   }
 
-  retarget(target: Target): void {
+  retarget(change: (elapsedMs: number, isLate: boolean) => void): void {
     const nowMs = this.#host.clock.nowMs();
     for (const { meter } of this.#parts) meter.count(nowMs, this.#lease());
-    this.#schedule.retarget(target, Math.max(0, nowMs - this.startAtMs), this.#isLate);
+    change(Math.max(0, nowMs - this.startAtMs), this.#isLate);
     this.#tick();
   }
 
@@ -174,7 +173,7 @@ export class LocustLoad {
   }
 
   #sendUsers(nowMs: number): void {
-    const users = this.#schedule.at(nowMs - this.startAtMs, this.#assignment.factors ?? []);
+    const users = this.#test.usersAt(nowMs - this.startAtMs, this.#assignment.factors ?? []);
     for (const part of this.#parts) {
       const { worker, share } = part;
       const wanted = { ...users, stripe: stripeAt(share.segments, nowMs) };
@@ -182,7 +181,7 @@ export class LocustLoad {
       if (worker === null || text === part.sent) continue;
       if (part.sent === "") this.#sendLease(worker);
       part.sent = text;
-      worker.send({ kind: "users", startMs: worker.pythonMs(this.#host.clock.monotonicOf(this.startAtMs)), ...wanted });
+      worker.send({ kind: "users", startMs: worker.childMs(this.#host.clock.monotonicOf(this.startAtMs)), ...wanted });
     }
   }
 
@@ -201,12 +200,13 @@ export class LocustLoad {
 
   #diagnose(atMs: number): void {
     const threads = this.#parts.map(({ arena, worker }) => ({ arena, thread: worker }));
-    if (!this.#isEnding || threads.every(({ thread }) => thread !== null)) this.#report.diagnose(threads, atMs);
+    // A process that is missing has crashed, which says nothing about the capacity of the generator.
+    if (threads.every(({ thread }) => thread !== null)) this.#report.diagnose(threads, atMs);
   }
 
   #sendLease(worker: Worker): void {
     const untilMs = Math.min(this.#host.clock.monotonicOf(this.#lease().untilMs), monotonicMs() + MAX_LEASE_MS);
-    worker.send({ kind: "lease", untilMs: Math.max(0, worker.pythonMs(untilMs)) });
+    worker.send({ kind: "lease", untilMs: Math.max(0, worker.childMs(untilMs)) });
   }
 
   #lease(): typeof UNBOUNDED {

@@ -1,0 +1,199 @@
+// One run of a test on this agent. It starts the processes, and replaces one that dies under load.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Assignment } from "../../plan/schedule/schedule.ts";
+import { monotonicMs, type SharedClock } from "../base/clock.ts";
+import { type GuardPolicy, TargetGuard } from "../base/guard.ts";
+import type { LogLine } from "../base/resources.ts";
+import type { Measured } from "../recording/report.ts";
+import type { EngineListener } from "../threads/listener.ts";
+import { cleanerOf, RunLog } from "../threads/log.ts";
+import { ChildLoad } from "./child-load.ts";
+import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
+import { Restarts } from "./supervision.ts";
+import { Worker } from "./worker.ts";
+
+/** Even a run that is interrupted leaves its processes this long to stop their users and send their last batch. */
+const MIN_GRACE_MS = 2000;
+
+export interface ChildOptions extends EngineListener {
+  readonly member: string;
+  readonly clock: SharedClock;
+  readonly guard: GuardPolicy;
+}
+
+export class ChildRun implements RunControl {
+  /** Resolves when all processes have loaded the test, and rejects if this agent cannot run it. */
+  readonly ready: Promise<void>;
+  /** Resolves when no process is left and the final report, if any, has been made. */
+  readonly ended: Promise<void>;
+  isEnding = false;
+  readonly #run: string;
+  readonly #options: ChildOptions;
+  readonly #test: ChildTest;
+  readonly #workers: (Worker | null)[];
+  readonly #log: RunLog;
+  readonly #clean = cleanerOf({});
+  readonly #refused = new Set<string>();
+  readonly #end = Promise.withResolvers<void>();
+  readonly #restarts: Restarts[];
+  #killTimer: NodeJS.Timeout | undefined;
+  #killAtMs = Number.POSITIVE_INFINITY;
+  #load: ChildLoad | null = null;
+  #pastCpuSeconds = 0;
+
+  constructor(run: string, test: ChildTest, options: ChildOptions) {
+    this.#run = run;
+    this.#options = options;
+    this.#test = test;
+    this.#log = new RunLog((lines) => options.onLog?.(run, lines));
+    this.ended = this.#end.promise;
+    this.#restarts = Array.from({ length: test.processes }, () => new Restarts());
+    const workers = this.#restarts.map((_, index) => this.#start(index));
+    this.#workers = [...workers];
+    this.ready = Promise.all(workers.map(({ ready }) => ready)).then(([hosts]) =>
+      checkHosts(test, hosts!, options.guard),
+    );
+    this.ready.catch(() => this.release());
+  }
+
+  assign(assignment: Assignment): void {
+    const { member, clock } = this.#options;
+    // A run that has begun keeps its start. Another start wins if the plan was published at two agents at once.
+    const known = this.#load;
+    if (known !== null && (assignment.startAtMs === known.startAtMs || clock.nowMs() >= known.startAtMs))
+      return known.assign(assignment);
+    known?.cancel();
+    const onEnding = (graceMs: number): void => this.#endWithin(Math.max(MIN_GRACE_MS, graceMs));
+    const load = new ChildLoad(assignment, this.#test, { member, clock, listener: this.#options, onEnding });
+    this.#load = load;
+    for (const [index, worker] of this.#workers.entries()) if (worker?.isReady) load.attach(index, worker);
+    load.assign(assignment);
+  }
+
+  /** Ends the processes of a run that never got a share. One that did ends with its load. */
+  release(): void {
+    if (this.#load === null) this.#endWithin(0);
+  }
+
+  sendClock(): void {
+    this.#load?.sendLease();
+  }
+
+  measure(): Measured[] {
+    return this.#load === null ? [] : [this.#load.measure()];
+  }
+
+  usage(): { cpuSeconds: number; residentBytes: number } {
+    const sum = (key: "cpuSeconds" | "residentBytes"): number =>
+      this.#workers.reduce((total, worker) => total + (worker?.last?.[key] ?? 0), 0);
+    return { cpuSeconds: this.#pastCpuSeconds + sum("cpuSeconds"), residentBytes: sum("residentBytes") };
+  }
+
+  close(): Promise<void> {
+    this.#load?.end(false);
+    this.#endWithin(this.#load === null ? 0 : MIN_GRACE_MS);
+    return this.ended;
+  }
+
+  broadcast<M extends { readonly kind: string }>(message: M): void {
+    for (const worker of this.#workers) if (worker?.isReady) worker.send(message);
+  }
+
+  retarget(change: (elapsedMs: number, isLate: boolean) => void): void {
+    this.#load?.retarget(change);
+  }
+
+  #start(index: number): Worker {
+    const { command, onOutput = (text: string) => this.#add({ level: "info", text }) } = this.#test;
+    const worker: Worker = new Worker(command, onOutput, (message) => {
+      if (message.kind === "batch") this.#take(index, worker, message);
+      else if (message.kind === "quit") this.#quit();
+      else this.#test.onMessage(message, index, this);
+    });
+    worker.send({ kind: "setup", ...this.#test.setup(index) });
+    worker.ready.then(
+      () => this.#load?.attach(index, worker),
+      () => {},
+    );
+    void worker.process.ended.then((why) => this.#exited(index, worker, why));
+    return worker;
+  }
+
+  #add({ level, text }: LogLine): void {
+    this.#log.add({ level, text: this.#clean(this.#test.shown(text)) });
+  }
+
+  #take(index: number, worker: Worker, batch: ChildBatch): void {
+    for (const line of batch.lines) this.#add(line);
+    if (batch.leftOut > 0) this.#log.leaveOut(batch.leftOut);
+    for (const host of batch.refused) {
+      if (!this.#refused.has(host)) this.#add({ level: "error", text: notAllowed(this.#test, host) });
+      this.#refused.add(host);
+    }
+    this.#load?.take(index, worker, batch);
+  }
+
+  #quit(): void {
+    this.#options.onQuit?.(this.#run);
+    this.#load?.end(true);
+  }
+
+  #exited(index: number, worker: Worker, why: string): void {
+    this.#workers[index] = null;
+    this.#pastCpuSeconds += worker.last?.cpuSeconds ?? 0;
+    const hasCrashed = worker.last?.isLast !== true && (this.#load !== null || (worker.isReady && !this.isEnding));
+    const [name, cause] = [`${this.#test.subject}'s process`, this.#clean(this.#test.shown(worker.process.cause))];
+    this.#load?.detach(index, hasCrashed && !this.isEnding ? cause : null);
+    const restart = (): void => void (this.#workers[index] = this.#start(index));
+    const isReplaced = !this.isEnding && this.#restarts[index]!.schedule(restart);
+    if (hasCrashed) {
+      const next = isReplaced ? " It is started again, and its users count as lost meanwhile." : "";
+      const text = `${name} has ended: ${why}.${next}`;
+      this.#log.say({ level: "error", text });
+      this.#options.onError(new LoadswarmError("SCRIPT_FAILED", text, "See the log of the run."));
+    }
+    if (this.isEnding) return this.#finishIfIdle();
+    if (isReplaced) return;
+    void this.close();
+    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`);
+  }
+
+  /** Of several deadlines, the earliest holds. */
+  #endWithin(graceMs: number): void {
+    this.isEnding = true;
+    for (const restarts of this.#restarts) restarts.cancel();
+    for (const worker of this.#workers) if (worker?.isReady === false) void worker.process.kill("its run is over");
+    const kill = (): void => this.#workers.forEach((one) => void one?.process.kill("its users did not stop in time"));
+    this.#killAtMs = Math.min(this.#killAtMs, monotonicMs() + graceMs);
+    clearTimeout(this.#killTimer);
+    this.#killTimer = setTimeout(kill, Math.max(0, this.#killAtMs - monotonicMs())).unref();
+    setImmediate(() => this.#finishIfIdle());
+  }
+
+  #finishIfIdle(): void {
+    if (this.#workers.some((worker) => worker !== null)) return;
+    clearTimeout(this.#killTimer);
+    const load = this.#load;
+    this.#load = null;
+    this.#log.flush();
+    this.#test.remove();
+    load?.finish();
+    this.#end.resolve();
+  }
+}
+
+function notAllowed({ subject }: ChildTest, host: string): string {
+  return `${subject.replace("the", "The")} connects to ${host}, which is not allowed. If you may test that host, allow it with --allow-target ${host}`;
+}
+
+/** A name that does not resolve is no refusal, because the test reports that as the failure of each request. */
+async function checkHosts(test: ChildTest, hosts: readonly string[], policy: GuardPolicy): Promise<void> {
+  const guard = new TargetGuard(policy);
+  for (const host of hosts) {
+    const name = URL.parse(host.includes("://") ? host : `tcp://${host}`)?.hostname.replace(/^\[(.*)\]$/, "$1");
+    if (!name) continue;
+    const error = await new Promise((done) => guard.lookup(name, { all: true }, done));
+    if ((error as { kind?: string } | null)?.kind === "blocked") throw new Error(notAllowed(test, name));
+  }
+}

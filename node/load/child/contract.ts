@@ -1,0 +1,65 @@
+// What a tool whose tests run in child processes gives the engine, and what those processes send.
+//
+// A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`, its
+// `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`). Instants are on the process's monotonic clock,
+// so that a message that waits in the pipe means the same when it is read.
+
+import type { Factor } from "../../plan/schedule/scaling.ts";
+import type { Scenario } from "../../plan/types.ts";
+import type { LogLine } from "../base/resources.ts";
+import type { Arena } from "../recording/arena.ts";
+import type { Command, OnOutput } from "./process.ts";
+
+/** What has happened in the `elapsedMs` before `atMs`. A tool adds its results. */
+export interface ChildBatch {
+  readonly kind: "batch";
+  readonly atMs: number;
+  readonly elapsedMs: number;
+  readonly busyMs: number;
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+  readonly lines: readonly LogLine[];
+  readonly leftOut: number;
+  readonly refused: readonly string[];
+  /** This is true once the users can start, from when on the process must send a message every few seconds. */
+  readonly hasStarted: boolean;
+  readonly isLast: boolean;
+}
+
+/** With "quit", the test ends its run as planned. */
+export type FromChild =
+  | { readonly kind: "ready"; readonly hosts: readonly string[]; readonly atMs: number }
+  | { readonly kind: "failed"; readonly message: string; readonly file: string | null; readonly line: number | null }
+  | { readonly kind: "alive" | "quit" }
+  | ChildBatch;
+
+/** One run of a test on this agent. */
+export interface ChildTest {
+  /** Messages call the test this, as in "the test file". */
+  readonly subject: string;
+  readonly processes: number;
+  readonly command: Command;
+  /** VU time is counted against this scenario. */
+  readonly metered: Scenario;
+  /** Receives what the processes print. Without it, that goes into the run's log. */
+  readonly onOutput?: OnOutput | undefined;
+  setup(index: number): object;
+  /** Says what the whole swarm is to run now. The time never goes backwards. */
+  usersAt(elapsedMs: number, factors: readonly Factor[]): object;
+  /** Returns what records the batches of one process, and of those that replace it. */
+  recorderOf(arena: Arena): { record(batch: ChildBatch, interval: number, atMs: number): void };
+  /** Receives the messages of the tool's own kinds. */
+  onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
+  /** Returns a text as the log shows it. */
+  shown(text: string): string;
+  /** This is called when no process is left. */
+  remove(): void;
+}
+
+export interface RunControl {
+  readonly isEnding: boolean;
+  /** Sends a message to every process that is ready. It replaces one of its kind that is still waiting. */
+  broadcast<M extends { readonly kind: string }>(message: M): void;
+  /** Calls `change`, which alters what `usersAt` returns, once the VU time until now is counted. */
+  retarget(change: (elapsedMs: number, isLate: boolean) => void): void;
+}

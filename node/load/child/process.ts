@@ -1,0 +1,162 @@
+// Starts a program that exchanges lines of JSON with this process, and makes sure that nothing of it is left behind.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import type { Readable, Writable } from "node:stream";
+import type { RunInputs } from "../base/resources.ts";
+import { readLines } from "./output.ts";
+
+/** A process is killed if one of its messages, or all that it has yet to read, is longer. Batches are far shorter. */
+const MAX_MESSAGE_MIB = 128;
+/** A printed line that is longer is passed on in pieces. */
+const MAX_OUTPUT_LENGTH = 2 ** 20;
+/** Output that is still in the pipes when a process has ended is awaited this long, since its children may hold them. */
+const DRAIN_MS = 500;
+
+/**
+ * Runs a shell command when this process ends, also by SIGKILL, unless the returned function was called first. The
+ * shell waits for the end of a pipe that only this process holds.
+ */
+function afterOwnExit(command: string, argument: string): () => void {
+  const shell = spawn("/bin/sh", ["-c", `read line; ${command}`, "loadswarm-cleanup", argument], {
+    stdio: ["pipe", "ignore", "ignore"],
+    env: { PATH: "/usr/bin:/bin" },
+    cwd: "/",
+    detached: true,
+  });
+  // Without a shell, a process that is not hung still ends when its own pipe closes.
+  shell.on("error", () => {}).unref();
+  (shell.stdin as Writable & { unref?(): void }).unref?.();
+  return () => void shell.kill("SIGKILL");
+}
+
+/** Writes the files of a run to a temporary folder that does not outlive this process, and creates `cwd` in it. */
+export function copyOf(files: RunInputs["files"], cwd: string, prefix: string): { root: string; remove(): void } {
+  const root = mkdtempSync(join(tmpdir(), prefix));
+  const cancel = afterOwnExit('rm -rf "$1"', root);
+  const remove = (): void => {
+    try {
+      rmSync(root, { recursive: true, force: true });
+      cancel();
+    } catch {
+      // The shell tries again when the agent ends.
+    }
+  };
+  try {
+    mkdirSync(join(root, cwd), { recursive: true });
+    for (const [name, bytes] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, name)), { recursive: true });
+      writeFileSync(join(root, name), new Uint8Array(bytes));
+    }
+  } catch (error) {
+    remove();
+    throw error;
+  }
+  return { root, remove };
+}
+
+export interface Command {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** Receives each line that a process prints. `end` is empty if the line goes on. */
+export type OnOutput = (line: string, stream: "stdout" | "stderr", end: "\n" | "") => void;
+
+/** A process and its children, none of which outlives this one. It reads messages on descriptor 3 and writes them on 4. */
+export class MessageProcess<From = unknown> {
+  /** Resolves to a phrase such as "it ended with exit code 1" when the process has ended and its output is read. */
+  readonly ended: Promise<string>;
+  /** Why the process has ended, such as "exit code 1", without what it printed. */
+  cause = "it could not be started";
+  readonly #child: ChildProcess;
+  readonly #input: Writable | undefined;
+  /** These lines wait for room in the pipe. */
+  readonly #waiting = new Map<string | symbol, string>();
+  #waitingLength = 0;
+  #why: string | null = null;
+  #lastError = "";
+
+  constructor(
+    { program, args, cwd, env }: Command,
+    onOutput: OnOutput | undefined,
+    onMessage: (message: From) => void,
+  ) {
+    // In a process group of its own, the program gets no Ctrl-C from the terminal and is stopped in order.
+    const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"], detached: true });
+    this.#child = child;
+    const cancel = child.pid === undefined ? () => {} : afterOwnExit('kill -s KILL -- "-$1"', String(child.pid));
+    const lines = (fd: number, maxLength: number, take: Parameters<typeof readLines>[2]): void => {
+      if (child.stdio?.[fd]) readLines(child.stdio[fd] as Readable, maxLength, take);
+    };
+    lines(1, MAX_OUTPUT_LENGTH, (line, end) => onOutput?.(line, "stdout", end));
+    lines(2, MAX_OUTPUT_LENGTH, (line, end) => {
+      if (/^\S/.test(line)) this.#lastError = line.slice(0, 500);
+      onOutput?.(line, "stderr", end);
+    });
+    lines(4, MAX_MESSAGE_MIB * 2 ** 20, (line, end) => {
+      if (end === "") return void this.kill(`it sent a message of more than ${MAX_MESSAGE_MIB} MiB`);
+      try {
+        onMessage(JSON.parse(line) as From);
+      } catch (error) {
+        void this.kill(`it sent a message that could not be read: ${(error as Error).message.slice(0, 200)}`);
+      }
+    });
+    this.#input = child.stdio?.[3] as Writable | undefined;
+    this.#input?.on("error", () => {}).on("drain", () => this.#write());
+    this.ended = new Promise<string>((done) => {
+      child.on("error", (error) => done(`${program} could not be started: ${error.message}`));
+      child.on("exit", (status, signal) => {
+        const why = this.#why;
+        this.cause = why ?? signal ?? `exit code ${status}`;
+        this.#killGroup();
+        const finish = (): void => {
+          clearTimeout(timer);
+          for (const stream of child.stdio) stream?.destroy();
+          done(
+            why ?? `it ended with ${this.cause}${this.#lastError === "" ? "" : ` after printing: ${this.#lastError}`}`,
+          );
+        };
+        const timer = setTimeout(finish, DRAIN_MS);
+        child.on("close", finish);
+      });
+    }).finally(cancel);
+  }
+
+  /** While the pipe is full, a message replaces the one that waits with its `topic`. After the end it is discarded. */
+  send(message: unknown, topic: string | symbol = Symbol()): void {
+    if (!this.#input?.writable) return;
+    const line = `${JSON.stringify(message)}\n`;
+    this.#waitingLength += line.length - (this.#waiting.get(topic)?.length ?? 0);
+    this.#waiting.set(topic, line);
+    this.#write();
+    if (this.#waitingLength > MAX_MESSAGE_MIB * 2 ** 20) void this.kill("it did not read its messages");
+  }
+
+  kill(why: string): Promise<string> {
+    this.#why ??= why;
+    if (this.#child.exitCode === null && this.#child.signalCode === null) this.#killGroup();
+    return this.ended;
+  }
+
+  #write(): void {
+    for (const [topic, line] of this.#waiting) {
+      if (this.#input!.writableNeedDrain) return;
+      this.#waiting.delete(topic);
+      this.#waitingLength -= line.length;
+      this.#input!.write(line);
+    }
+  }
+
+  #killGroup(): void {
+    try {
+      if (this.#child.pid !== undefined) process.kill(-this.#child.pid, "SIGKILL");
+    } catch {
+      // The group has no process left.
+    }
+  }
+}

@@ -1,0 +1,50 @@
+// Notices that a child process hangs, and decides when one that has ended is replaced.
+
+import { monotonicMs } from "../base/clock.ts";
+
+/** The first replacement waits this long, and each further one in a row twice as long as the one before. */
+const FIRST_DELAY_MS = 500;
+/** The run is aborted when this many processes in a row have ended early, since its test is then the likely cause. */
+const MAX_ENDINGS = 5;
+/** A process that has lasted this long did not end early, so rare crashes never add up in a long run. */
+const STABLE_MS = 30_000;
+
+/**
+ * Calls `onCheck` until `ended`, with the seconds since the returned function was last called. They are counted in
+ * checks and not read from a clock, so that a stall of the whole machine is no hang.
+ */
+export function watchSilence(ended: Promise<unknown>, onCheck: (silentSeconds: number) => void): () => void {
+  let seconds = 0;
+  const checks = setInterval(() => onCheck(++seconds), 1000).unref();
+  void ended.then(() => clearInterval(checks));
+  return () => void (seconds = 0);
+}
+
+/** The backoff of one process and of those that replace it. */
+export class Restarts {
+  #timer: NodeJS.Timeout | undefined;
+  #startedAtMs = monotonicMs();
+  #endings = 0;
+
+  get isWaiting(): boolean {
+    return this.#timer !== undefined;
+  }
+
+  /** Calls `start` after the backoff. Returns false instead if the process keeps ending. */
+  schedule(start: () => void): boolean {
+    this.cancel();
+    this.#endings = monotonicMs() - this.#startedAtMs < STABLE_MS ? this.#endings + 1 : 1;
+    if (this.#endings >= MAX_ENDINGS) return false;
+    const restart = (): void => {
+      [this.#timer, this.#startedAtMs] = [undefined, monotonicMs()];
+      start();
+    };
+    this.#timer = setTimeout(restart, FIRST_DELAY_MS * 2 ** (this.#endings - 1));
+    return true;
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+}

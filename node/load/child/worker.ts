@@ -1,0 +1,88 @@
+// One process of a run, from its start to its end. It is killed if it hangs.
+
+import type { EventLoopUtilization } from "node:perf_hooks";
+import { monotonicMs } from "../base/clock.ts";
+import type { MonitoredThread } from "../recording/diagnosis.ts";
+import type { ChildBatch, FromChild } from "./contract.ts";
+import { type Command, MessageProcess, type OnOutput } from "./process.ts";
+import { watchSilence } from "./supervision.ts";
+
+/** A process that runs users has hung after this long a silence. Less would end tasks that block for a while. */
+const MAX_SILENT_SECONDS = 10;
+/** Loading a test, and its code for the start and the end, often block for longer, such as to fill a database. */
+const MAX_SILENT_SECONDS_WITHOUT_USERS = 300;
+/** After its last batch, a process has this long to close its files and run its exit handlers. */
+const EXIT_MS = 2000;
+
+export class Worker implements MonitoredThread {
+  /** Resolves to the hosts of the test when it has loaded, and rejects with the reason if it cannot. */
+  readonly ready: Promise<readonly string[]>;
+  readonly process: MessageProcess<FromChild>;
+  isReady = false;
+  /** The latest batch, or null. */
+  last: ChildBatch | null = null;
+  /** The process's clock is at least this far ahead of the monotonic clock here. */
+  #aheadMs = Number.NEGATIVE_INFINITY;
+  #isEnding = false;
+  #time = { idle: 0, active: 0, utilization: 0 };
+
+  readonly performance = {
+    eventLoopUtilization: (now = this.#time, before?: EventLoopUtilization): EventLoopUtilization => {
+      if (before === undefined) return now;
+      const [idle, active] = [now.idle - before.idle, now.active - before.active];
+      // A process that has sent nothing since is blocked, unless its users have yet to start or are ending.
+      const whenSilent = this.#hasUsers() ? 1 : 0;
+      return { idle, active, utilization: idle + active === 0 ? whenSilent : active / (idle + active) };
+    },
+  };
+
+  constructor(command: Command, onOutput: OnOutput, onMessage: (message: FromChild) => void) {
+    const ready = Promise.withResolvers<readonly string[]>();
+    this.process = new MessageProcess(command, onOutput, (message: FromChild) => {
+      heard();
+      if ("atMs" in message) this.#aheadMs = Math.max(this.#aheadMs, message.atMs - monotonicMs());
+      if (message.kind === "failed") {
+        const place = message.file === null ? "" : ` (${[message.file, message.line ?? []].flat().join(":")})`;
+        return void this.process.kill(message.message + place);
+      }
+      if (message.kind === "ready") {
+        this.isReady = true;
+        return ready.resolve(message.hosts);
+      }
+      if (message.kind === "batch") this.#took(message);
+      if (message.kind !== "alive") onMessage(message);
+    });
+    const heard = watchSilence(this.process.ended, (seconds) => {
+      const limit = this.#hasUsers() ? MAX_SILENT_SECONDS : MAX_SILENT_SECONDS_WITHOUT_USERS;
+      if (seconds > limit) void this.process.kill(`it did not respond for ${limit} s, since a call blocked it`);
+    });
+    void this.process.ended.then((why) => ready.reject(new Error(why)));
+    this.ready = ready.promise;
+  }
+
+  /** Only the latest message of each kind matters. */
+  send<M extends { readonly kind: string }>(message: M): void {
+    this.#isEnding ||= message.kind === "end";
+    this.process.send(message, message.kind);
+  }
+
+  /** Converts a monotonic instant to the process's clock. The result is never too late. */
+  childMs(monotonic: number): number {
+    return monotonic + this.#aheadMs;
+  }
+
+  monotonicOf(childMs: number): number {
+    return childMs - this.#aheadMs;
+  }
+
+  #hasUsers(): boolean {
+    return this.last?.hasStarted === true && !this.#isEnding;
+  }
+
+  #took(batch: ChildBatch): void {
+    this.last = batch;
+    const { idle, active } = this.#time;
+    this.#time = { idle: idle + batch.elapsedMs - batch.busyMs, active: active + batch.busyMs, utilization: 0 };
+    if (batch.isLast) setTimeout(() => void this.process.kill("it has finished"), EXIT_MS).unref();
+  }
+}
