@@ -49,8 +49,15 @@ describe("an expression", () => {
       ["'b c' ~= \"^t\" ? max(a, 5) : 0", 5],
       ["not a or missing < 1", 0],
       ["a ^ 3 - 10 - 1", -3],
+      ['a in ("2", 3)', 0],
+      ['not (a == "f(x)")', 1],
     ])
       assert.equal(valueOf(text), value, text);
+  });
+
+  it("names an unknown function before it runs, and throws what fails when it runs", () => {
+    assert.throws(() => compileExpression("1 or size(a)"), /size\(\) is not one of/);
+    assert.throws(() => valueOf('a ~= "("'), /Invalid regular expression/);
   });
 
   it("gives sums and products the value that JavaScript gives them", () => {
