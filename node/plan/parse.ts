@@ -47,8 +47,6 @@ export function parsePlan(text: string, options: ParseOptions = {}): ParsedPlan 
     const parsed = parseCanonical(text, options);
     return parsed?.ok === true ? parsed : parseYaml(readYaml(text), options);
   } catch (error) {
-    // The YAML library is recursive, so text that consists only of opening brackets overflows the stack.
-    if (error instanceof RangeError) return rejected("is nested too deeply to be read");
     return rejected(`cannot be read as YAML: ${error instanceof Error ? error.message : String(error)}`);
   }
 }

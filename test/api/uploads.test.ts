@@ -89,6 +89,15 @@ describe("an upload", { concurrency: 4 }, () => {
     assert.deepEqual([ok, faults[0].line], [false, 2]);
   });
 
+  it("refuses a deeply nested plan or script with one fault", async () => {
+    const deep = "[".repeat(3000) + "]".repeat(3000);
+    for (const name of ["a.yaml", "a.js"]) {
+      const { status, faults } = await post("start", { [name]: deep });
+      assert.deepEqual([status, faults.length], [422, 1]);
+      assert.match(faults[0].message, /nested more than \d+ levels deep/);
+    }
+  });
+
   it("runs no code on an agent without --allow-scripts", async () => {
     const result = await post(
       "validate",

@@ -181,7 +181,7 @@ const INVALID: readonly (readonly [text: string, path: string, message: RegExp])
   ["a: [", "", /valid YAML/],
   ["a: 1\n---\nb: 1", "", /valid YAML/],
   ["a: &a [*a]", `a${"[0]".repeat(16)}`, /nested more than 32 levels deep/],
-  ["[".repeat(20_000), "", /is not valid YAML|too deeply/],
+  ["[".repeat(20_000), "", /nested more than 32 levels deep/],
   ["#".repeat(1_048_577), "", /at most 1048576 bytes/],
   ["é".repeat(600_000), "", /at most 1048576 bytes/],
 ];

@@ -1,7 +1,7 @@
 // Reads the text of a plan into plain values, and maps the path of a value back to its line and column.
 
 import { createRequire } from "node:module";
-import type { Alias, Document, LineCounter, Node, Pair, YAMLMap, YAMLSeq } from "yaml";
+import type { Alias, CST, Document, LineCounter, Node, Pair, YAMLMap, YAMLSeq } from "yaml";
 import { LIMITS } from "../defaults.ts";
 import type { Path, Position, Problem } from "./diagnostics.ts";
 
@@ -10,6 +10,7 @@ const FORBIDDEN_KEYS = ["__proto__", "constructor", "prototype"];
 
 const QUOTED = /"[^"]*"|'[^']*'/g;
 const IN_QUOTES = "put text with {{ }} in quotes";
+const TOO_DEEP = `is nested more than ${LIMITS.depth} levels deep; flatten it, or write a deep body as text`;
 /** Text that was pasted from elsewhere has these faults, which the YAML library's messages do not name. */
 const PASTED: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [/^\s*```/, "remove the ``` lines around the text"],
@@ -70,13 +71,25 @@ export function readYaml(written: string): Source {
   const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
   const text = withLineFeeds(yaml, written.replace(/^\ufeff/, ""));
   const lines = new yaml.LineCounter();
+  lines.addNewLine(0);
+  const parser = new yaml.Parser(lines.addNewLine);
+  const tokens: CST.Token[] = [];
+  for (const lexeme of new yaml.Lexer().lex(text)) {
+    tokens.push(...parser.next(lexeme));
+    // Building the document is recursive, so the depth is checked first. The stack also holds the document and a value.
+    if (parser.stack.length <= LIMITS.depth + 3) continue;
+    const { line, col: column } = lines.linePos(parser.offset - 1);
+    const position = { line, column };
+    return { value: null, problems: [{ path: [], message: TOO_DEEP, position }], locate: () => position };
+  }
   // The `uniqueKeys` option takes quadratic time. `YamlReader` finds duplicate keys in linear time instead.
-  const document = yaml.parseDocument(text, {
-    lineCounter: lines,
-    prettyErrors: false,
-    uniqueKeys: false,
-    version: "1.2",
-  });
+  const composer = new yaml.Composer({ uniqueKeys: false, version: "1.2" });
+  const [first, second] = composer.compose([...tokens, ...parser.end()], true, text.length);
+  const document = first!;
+  if (second !== undefined) {
+    const message = "Source contains multiple documents; remove the --- between them";
+    document.errors.push(new yaml.YAMLParseError([second.range[0], second.range[1]], "MULTIPLE_DOCS", message));
+  }
   return new YamlReader(yaml, document, lines).read(text);
 }
 
@@ -167,7 +180,7 @@ class YamlReader {
       return null;
     }
     if (depth > LIMITS.depth) {
-      this.#add(path, start(node), `is nested more than ${LIMITS.depth} levels deep`);
+      this.#add(path, start(node), TOO_DEEP);
       return null;
     }
     if (this.#yaml.isAlias(node)) return this.#alias(node, path, depth);

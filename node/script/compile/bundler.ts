@@ -3,6 +3,7 @@
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { BuildFailure, BuildOptions } from "esbuild";
+import { isOverLimit } from "../../common/code-limits.ts";
 import { PlacedError } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { build } from "../../common/esbuild.ts";
@@ -107,6 +108,7 @@ function explain(failure: unknown): never {
   const [first] = (failure as Partial<BuildFailure>).errors ?? [];
   if (first === undefined) throw failure;
   const { location, text, detail } = first;
+  if (isOverLimit(detail)) throw detail;
   const { code, hint } =
     detail instanceof LoadswarmError ? detail : { code: "SCRIPT_FAILED" as const, hint: "Correct the script." };
   const reason = text.replace(/\.?$/, ".");

@@ -1,6 +1,6 @@
 // Compiles a k6 script into the bundle that agents run.
 
-import { readFile } from "node:fs/promises";
+import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
@@ -30,7 +30,7 @@ export interface CompiledScript extends Pick<Transformed, "levelTwo" | "checkExt
 /** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
 export async function compileScript(file: string, options: CompileOptions = {}): Promise<CompiledScript> {
   if (options.text === undefined)
-    await readFile(file).catch((error: unknown) => {
+    await access(file, constants.R_OK).catch((error: unknown) => {
       const message = `The script ${file} cannot be read, because ${fileReason(error, "read")}.`;
       throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.", error);
     });

@@ -1,10 +1,11 @@
 // Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
 
-import { readFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { isBuiltin } from "node:module";
-import { basename, dirname, extname, isAbsolute, join, resolve } from "node:path";
+import { basename, dirname, extname, isAbsolute, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import { checkNesting, CodeSize, isOverLimit } from "../../common/code-limits.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
@@ -46,11 +47,14 @@ export class Imports implements Plugin {
   hasPatterns = false;
   readonly #sources: Sources;
   readonly #hidesPatterns: boolean;
+  readonly #folder: string;
+  readonly #size = new CodeSize();
   #downloads = 0;
 
   constructor(entry: string, sources: Sources, hidesPatterns = false) {
     const { text, required = [] } = sources;
     this.#sources = sources;
+    this.#folder = dirname(entry);
     this.#hidesPatterns = hidesPatterns;
     if (text !== undefined) this.texts.set(entry, text);
     if (required.length === 0) return;
@@ -118,8 +122,12 @@ export class Imports implements Plugin {
   }
 
   async #load(path: string): Promise<OnLoadResult> {
-    const loaded = await loadFile(path, this.texts.get(path));
-    if (typeof loaded.contents !== "string" || loaded.loader === "json") return loaded;
+    const [name, given] = [relative(this.#folder, path), this.texts.get(path)];
+    this.#size.add(name, given?.byteLength ?? (await stat(path).catch(() => null))?.size ?? 0);
+    const loaded = await loadFile(path, given);
+    if (typeof loaded.contents !== "string") return loaded;
+    checkNesting(name, loaded.contents);
+    if (loaded.loader === "json") return loaded;
     const hidden = loaded.contents.replace(REQUIRE_OF_PATTERN, "require.call(null, ");
     this.hasPatterns ||= hidden !== loaded.contents;
     return this.#hidesPatterns ? { ...loaded, contents: hidden } : loaded;
@@ -130,8 +138,11 @@ export class Imports implements Plugin {
       if (++this.#downloads > MAX_DOWNLOADS) throw new Error(`the script imports more than ${MAX_DOWNLOADS} URLs`);
       const result = await this.#sources.fetchUrl(url);
       const { text, url: base } = typeof result === "string" ? { text: result, url } : result;
+      this.#size.add(url, Buffer.byteLength(text));
+      checkNesting(url, text);
       return { contents: text, loader: loaderOf(new URL(base).pathname), pluginData: base };
     } catch (error) {
+      if (isOverLimit(error)) throw error;
       const text = `${url} cannot be downloaded, because ${error instanceof Error ? error.message : String(error)}`;
       return problem(
         "SCRIPT_FAILED",

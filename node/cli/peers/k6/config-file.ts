@@ -2,6 +2,7 @@
 
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { MAX_NESTING, tooDeepAt } from "../../../common/code-limits.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import { readBounded } from "../../../loader/files/bounded-file.ts";
@@ -28,6 +29,7 @@ export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stder
   try {
     const text = readBounded(file, MAX_CONFIG_BYTES);
     if (text === null) throw new Error("it is larger than 16 MiB");
+    if (tooDeepAt(text) !== null) throw new Error(`it is nested more than ${MAX_NESTING} levels deep`);
     document = JSON.parse(text) ?? {};
   } catch (error) {
     const isAbsent =

@@ -9,12 +9,7 @@ const CANDIDATE = /\bconfig["']?\s*:|\bscenarios["']?\s*:\s*(?:#[^\r\n]*[\r\n]\s
 /** No valid plan has `config`, or a list of scenarios. A file with `name` or `target` is a plan with a mistake. */
 export function isArtilleryText(text: string): boolean {
   if (!CANDIDATE.test(text)) return false;
-  try {
-    const { value } = readYaml(text);
-    if (!isMap(value) || isMap(value["scenarios"])) return false;
-    return isMap(value["config"]) || (Array.isArray(value["scenarios"]) && !("name" in value || "target" in value));
-  } catch {
-    // The parser of plans reports text that the YAML library cannot read.
-    return false;
-  }
+  const { value } = readYaml(text);
+  if (!isMap(value) || isMap(value["scenarios"])) return false;
+  return isMap(value["config"]) || (Array.isArray(value["scenarios"]) && !("name" in value || "target" in value));
 }

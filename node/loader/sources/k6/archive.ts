@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
 import { packTar, unpackTar } from "modern-tar";
+import { MAX_NESTING, tooDeepAt } from "../../../common/code-limits.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import type { CompiledScript, compileScript } from "../../../script/compile/compile.ts";
@@ -144,9 +145,11 @@ function leadsOut(path: string): boolean {
 
 function metadataOf(bytes: Uint8Array, name: string): Pick<ArchiveContent, "entry" | "options" | "env"> {
   const isObject = (value: unknown): value is Entries => typeof value === "object" && !Array.isArray(value);
+  const text = Buffer.from(bytes).toString();
+  if (tooDeepAt(text) !== null) throw damaged(name, `its metadata.json is nested more than ${MAX_NESTING} levels deep`);
   let filename: string, pwd: string, options: unknown, env: unknown;
   try {
-    ({ filename, pwd, options = null, env = null } = JSON.parse(Buffer.from(bytes).toString()));
+    ({ filename, pwd, options = null, env = null } = JSON.parse(text));
     // The imports of a script from stdin start at the folder in which k6 was called.
     if (filename === "file:///-") filename = `${pwd}/-`;
     filename = isUrl(filename) ? new URL(filename).href : decodeURIComponent(filename.replace(/^file:\/\//, ""));

@@ -1,6 +1,8 @@
 // Reads a locustfile, or a plan with the key `locust`.
 
+import { existsSync, statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
+import { CodeSize } from "../../../common/code-limits.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
@@ -32,7 +34,11 @@ export const read: Reader = async (input, context) => {
   const written = isPlan ? documentOf(input, context) : { name: planNameOf(input.name), locust: {} };
   const folder = dirname(resolve(input.name));
   const files = [written.locust.file ?? basename(input.name)].flat().map((file) => resolve(folder, file));
-  for (const file of files) readBlob(file, "Give the path of a locustfile.", undefined, isPlan ? file : input.name);
+  for (const file of files) {
+    const named = isPlan ? file : input.name;
+    if (existsSync(file)) new CodeSize().add(named, statSync(file).size);
+    readBlob(file, "Give the path of a locustfile.", undefined, named);
+  }
   const host = options.target ?? written.locust.host ?? (written["target"] as string) ?? options["target-url"];
   const locust = { ...written.locust, ...overridesOf(options, written.locust), ...(host && { host }), file: files };
   // The settings are checked before the user's code runs.

@@ -76,6 +76,8 @@ def shown_path(path: str) -> str:
 
 def error_of(error: BaseException, path: str | None = None) -> LoadError:
     """Turns what the user's code has raised into a message with the place in that code."""
+    if isinstance(error, LoadError):
+        return error
     if isinstance(error, SyntaxError) and error.filename:
         hint = f"Correct the file. It is read by Python {sys.version.split()[0]}."
         return LoadError(f"{type(error).__name__}: {error.msg}", hint, shown_path(error.filename), error.lineno)

@@ -9,6 +9,10 @@ import sys
 import sysconfig
 from typing import Any, Iterable, Iterator
 
+from .loading import LoadError, shown_path
+
+# Python needs gigabytes of memory to compile more. `code-limits.ts` has the same limit.
+MAX_CODE_BYTES = 64 * 2**20
 # Locust's parser reads these. Their settings are already in the plan.
 CONFIG_FILES = ("locust.conf", ".locust.conf", "pyproject.toml")
 
@@ -34,7 +38,11 @@ class ProjectFiles:
             return
         path, _mode, flags = arguments
         if not flags & (os.O_WRONLY | os.O_TRUNC):
-            self._opened.add(os.path.abspath(os.fsdecode(path)))
+            path = os.path.abspath(os.fsdecode(path))
+            self._opened.add(path)
+            if path.endswith(".py") and os.path.isfile(path) and os.path.getsize(path) > MAX_CODE_BYTES:
+                message = f"{shown_path(path)} has more than {MAX_CODE_BYTES >> 20} MiB of code, which is the limit"
+                raise LoadError(message, "Move the data into a file that the test opens and reads.")
 
     def collect(self, locustfiles: list[str]) -> dict[str, list[str]]:
         """Returns the files, and the folders that must be on Python's path for the modules among them."""

@@ -1,10 +1,11 @@
 // Bundles a processor with all that it imports, from CommonJS, ES modules or TypeScript.
 
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type BuildFailure, type Loader, type Plugin, transform } from "esbuild";
+import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { build } from "../../../../common/esbuild.ts";
@@ -89,6 +90,7 @@ class Imports implements Plugin {
   readonly #refused = new Map<string, string>();
 
   constructor(folder: string, isConfined: boolean) {
+    const size = new CodeSize();
     this.setup = (plugin) => {
       plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
         if (!isBuiltin(path)) return undefined;
@@ -107,7 +109,8 @@ class Imports implements Plugin {
         if (isConfined && relative(realpathSync(folder), path).split(sep)[0] === "..")
           return { errors: [{ text: "An uploaded processor may import only files that were uploaded with it" }] };
         if (extname(path) === ".node") return { errors: [{ text: "A processor cannot load a native addon" }] };
-        return extname(path) === ".json" ? undefined : this.#load(path, isConfined);
+        size.add(relative(".", path), statSync(path).size);
+        return this.#load(path, isConfined);
       });
     };
   }
@@ -121,10 +124,12 @@ class Imports implements Plugin {
   }
 
   /** A bundle has one place, so each module that asks for its own gets it written in. */
-  async #load(path: string, isConfined: boolean): Promise<{ contents: string; loader: Loader }> {
+  async #load(path: string, isConfined: boolean): Promise<{ contents: string; loader: Loader } | undefined> {
     const bytes = readFileSync(path);
-    const isOwn = packageOf(path) === null;
+    const isOwn = packageOf(path) === null && extname(path) !== ".json";
     const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
+    checkNesting(relative(".", path), whole);
+    if (extname(path) === ".json") return undefined;
     // The bundler is a native program, which would read the source map that a module names wherever it lies.
     const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
     const loader = path.endsWith("ts") ? "ts" : "js";
@@ -150,6 +155,7 @@ function explain(failure: unknown, folder: string): never {
   const [first] = (failure as Partial<BuildFailure>).errors ?? [];
   if (first === undefined) throw failure;
   const { location, text, detail } = first;
+  if (isOverLimit(detail)) throw detail;
   const code = detail === "refused" ? "PLAN_INVALID" : "SCRIPT_FAILED";
   const hint = /^Could not resolve "[^.]/.test(text)
     ? "Install the package beside the processor, as Artillery needs it."
