@@ -194,6 +194,7 @@ function runOf(): RunRecord {
     body: null,
   } as const;
   const plan: Plan = {
+    kind: "flow",
     name: "bench",
     targets: ["http://127.0.0.1:1"],
     start: { minAgents: 1, delayMs: 0 },

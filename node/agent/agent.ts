@@ -146,7 +146,7 @@ export class Agent {
       wantsSamples: (plan) => this.samples.areWantedFor(plan),
       onSamples: (run, batch) => this.samples.take(run, batch),
       onAbort: (run, reason) => this.#shell.input({ kind: "abort", run, reason }),
-      statisticsOf: (run) => this.#locustStatistics(run),
+      gather: (run) => this.#gather(run),
       onQuit: (run) => this.#shell.input({ kind: "abort", run, reason: "", isFinished: true }),
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
       onSnapshot: (snapshot) => {
@@ -371,11 +371,6 @@ export class Agent {
   /** Returns the summary of a run, which is gathered from the whole swarm or read from its history. Throws RUN_UNKNOWN. */
   async summary(run: string): Promise<Summary> {
     return withOutcome(await this.#bestSummary(run));
-  }
-
-  async #locustStatistics(run: string): Promise<{ entries: readonly unknown[]; agents: number }> {
-    const { locust, agents } = await this.#gather(run);
-    return { entries: locust?.entries ?? [], agents: agents.reported };
   }
 
   async #bestSummary(run: string): Promise<Summary> {

@@ -3,16 +3,15 @@
 import { readFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
-import { isLocustfile } from "../loader/options/locust-options.ts";
-import { isK6File } from "../loader/options/script-options.ts";
 import { PlanError } from "../loader/plan-error.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";
+import { toolOfFile } from "../tools/table.ts";
 import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
 import { COMMON } from "./args/common-options.ts";
 import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
-import { PEER_COMMANDS } from "./args/peer-commands.ts";
+import { TOOL_COMMANDS } from "./args/tool-commands.ts";
 import { unknownVariables } from "./args/variables.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Io } from "./io.ts";
@@ -49,14 +48,6 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   demo: () => import("./commands/demo.ts"),
 };
 
-type Peer = () => Promise<{ command(argv: readonly string[], io: Io): Promise<number> }>;
-
-const PEERS: Readonly<Record<string, Peer>> = {
-  artillery: () => import("./peers/artillery/command.ts"),
-  k6: () => import("./peers/k6/command.ts"),
-  locust: () => import("./peers/locust/command.ts"),
-} satisfies Record<keyof typeof PEER_COMMANDS, Peer>;
-
 const OPTION_NAMES: ReadonlySet<string> = new Set(
   Object.values(COMMAND_SPECS).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
 );
@@ -77,7 +68,7 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
   try {
     const [name, ...rest] = argv;
     if (name === undefined || name === "help" || name === "--help" || name === "-h") {
-      io.stdout.write(overallHelp({ ...COMMAND_SPECS, ...PEER_COMMANDS }));
+      io.stdout.write(overallHelp({ ...COMMAND_SPECS, ...TOOL_COMMANDS }));
       return EXIT.pass;
     }
     if (name === "--version") {
@@ -85,11 +76,11 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
       return EXIT.pass;
     }
     for (const warning of unknownVariables(io.env, VARIABLE_NAMES)) io.stderr.write(`warning: ${printable(warning)}\n`);
-    if (Object.hasOwn(PEERS, name)) return await (await PEERS[name]!()).command(rest, io);
+    if (Object.hasOwn(TOOL_COMMANDS, name)) return await (await TOOL_COMMANDS[name]!.load()).command(rest, io);
     if (!Object.hasOwn(COMMAND_SPECS, name)) throw unknownCommand(name);
     const command = (): Promise<number> => dispatch(name as CommandName, rest, io);
-    if (!["run", "publish"].includes(name) || !rest.some(isK6File)) return await command();
-    return await (await import("./peers/k6/pointer.ts")).pointingToK6(rest, io, command);
+    const tool = ["run", "publish"].includes(name) ? rest.map(toolOfFile).find((each) => each?.isScript) : undefined;
+    return await (tool?.hooks?.().around?.(rest, io, command) ?? command());
   } catch (error) {
     return reportError(error, io);
   }
@@ -110,7 +101,7 @@ async function dispatch<N extends CommandName>(name: N, argv: readonly string[],
 
 /** The load threads of a solo run start now, because they take as long to load as the command itself. */
 async function spareThreadsFor({ values, positionals }: Invocation<"run">): Promise<Disposable | null> {
-  if (values.agents > 1 || isK6File(positionals[0]!) || isLocustfile(positionals[0]!)) return null;
+  if (values.agents > 1 || toolOfFile(positionals[0]!)?.hasCode) return null;
   const [{ usableCores }, { startSpareThreads }] = await Promise.all([
     import("../agent/config/cores.ts"),
     import("../load/threads/spawn.ts"),
@@ -121,7 +112,7 @@ async function spareThreadsFor({ values, positionals }: Invocation<"run">): Prom
 function unknownCommand(name: string): LoadswarmError {
   const near = ["inspect", "archive"].includes(name)
     ? `k6 ${name}`
-    : nearest(name, Object.keys({ ...COMMAND_SPECS, ...PEER_COMMANDS }));
+    : nearest(name, Object.keys({ ...COMMAND_SPECS, ...TOOL_COMMANDS }));
   const hint = near === null ? "See: loadswarm --help" : `Did you mean: loadswarm ${near}`;
   return new LoadswarmError("USAGE", `unknown command ${name}`, hint);
 }

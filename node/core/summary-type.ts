@@ -156,8 +156,10 @@ export interface Summary {
   state: "scheduled" | "running" | "finished" | "stopped" | "aborted";
   /** This is present while the run waits for its files, runs its setup, or has only its teardown left. */
   phase?: "files" | "setup" | "teardown";
-  /** This is present if the run is a k6 script. */
+  /** This is present if the run is a k6 script, or an Artillery file with a processor. */
   script?: true;
+  /** This is present if the run executes code of the user, in any language. */
+  hasCode?: true;
   /** The verdict judges the thresholds alone, and the outcome the whole run. That is present once the run has ended. */
   verdict: "pass" | "fail" | "none";
   outcome?: Outcome;

@@ -1,23 +1,21 @@
 // The agent's interface to the load engine. The engine takes run assignments and reports results once a second. Flows
-// run in threads of this process, each script runs in a sandbox process of its own, and each locustfile in Python.
+// run in threads of this process, each script runs in a sandbox process of its own, and a tool may bring an engine.
 
 import { createRequire } from "node:module";
-import { hasCode } from "../plan/runnable.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
+import { toolOf } from "../tools/table.ts";
 import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
-import type { LocustEngine } from "./locust/locust-engine.ts";
-import type { LocustRunOptions } from "./locust/locust-run.ts";
-import type { PythonSettings } from "./locust/workspace.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";
-import type { ProcessEngine, Usage } from "./threads/process-engine.ts";
+import type { ProcessEngine, ToolEngineOptions, Usage } from "./threads/process-engine.ts";
+import { runtimeOf } from "./threads/runners.ts";
 import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
@@ -25,7 +23,7 @@ import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 export { phaseTimeoutMs } from "./threads/phase.ts";
 export type { SpawnWorker } from "./threads/spawn.ts";
 
-export interface EngineOptions extends EngineListener, Pick<LocustRunOptions, "statisticsOf"> {
+export interface EngineOptions extends EngineListener, Pick<ToolEngineOptions, "python" | "gather"> {
   /** The id of this agent, which is put into its snapshots. */
   member: string;
   /** The number of load threads. */
@@ -35,8 +33,6 @@ export interface EngineOptions extends EngineListener, Pick<LocustRunOptions, "s
   guard: GuardPolicy;
   /** The resident memory that the sandbox of one script may use. The default depends on the machine's memory. */
   scriptMemoryBytes?: number | undefined;
-  /** Locustfiles run only if this is set. */
-  python?: PythonSettings | undefined;
   /** Is asked once for each run, at its first assignment. The assignment's own `setupData` takes precedence. */
   inputsOf?(run: string, plan: Plan): RunInputs;
   /** If it returns true, the samples of the run go to `onSamples`. */
@@ -51,10 +47,10 @@ const require = createRequire(import.meta.url);
 /** A plan is checked when it is preloaded and again when it is assigned, but it is compiled only the first time. */
 const checkedPlans = new WeakSet<Plan>();
 
-/** Throws if the flows of a plan do not compile. An agent that runs only scripts never loads their compiler. */
-function checkFlows(plan: Plan): void {
+/** Throws if a plan does not compile. */
+function checkPlan(plan: Plan): void {
   if (checkedPlans.has(plan)) return;
-  (require("./flow/flow.ts") as typeof import("./flow/flow.ts")).compileFlows(plan);
+  runtimeOf(plan).check?.(plan);
   checkedPlans.add(plan);
 }
 
@@ -63,7 +59,8 @@ export class LoadEngine {
   readonly #clock: SharedClock;
   readonly #flows: ThreadEngine;
   #scripts: ScriptEngine | null = null;
-  #locust: LocustEngine | null = null;
+  /** The engines that tools have brought, by their kind. */
+  readonly #toolEngines = new Map<string, ProcessEngine>();
   /** The inputs of the runs that have been assigned and have not finished. */
   readonly #inputs = new Map<string, RunInputs>();
   readonly #finished = new Set<string>();
@@ -80,7 +77,7 @@ export class LoadEngine {
       },
     };
     this.#flows = new ThreadEngine(
-      { ...this.#options, clock: this.#clock, runsScripts: false, compile: checkFlows },
+      { ...this.#options, clock: this.#clock, runsScripts: false, compile: checkPlan },
       spawn,
     );
   }
@@ -91,7 +88,7 @@ export class LoadEngine {
   }
 
   /**
-   * Resolves when a run could start at once. For a script or a locustfile, this starts its processes, which last until
+   * Resolves when a run could start at once. For a test with code, this starts its processes, which last until
    * `release`. It rejects if they cannot be started.
    */
   async prepareRun(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
@@ -103,7 +100,7 @@ export class LoadEngine {
    * seconds, depending on the protocols and the compile cache, so no fixed lead time would do.
    */
   async preloadFlows(plan: Plan): Promise<void> {
-    if (hasCode(plan) || this.#closing.signal.aborted) return;
+    if (toolOf(plan).hasCode || this.#closing.signal.aborted) return;
     // The run meets the same error, and reports it.
     await this.#flows.preload("", plan, NO_INPUTS).catch(() => {});
   }
@@ -118,7 +115,7 @@ export class LoadEngine {
    * a lead time because they would otherwise be late, and .proto files because they take time to read.
    */
   leadMs(plan: Plan): number {
-    if (hasCode(plan)) return 0;
+    if (toolOf(plan).hasCode) return 0;
     const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
     const arrivalsLeadMs = plan.scenarios.some(({ executor }) => "curve" in executor) ? ARRIVALS_LEAD_MS : 0;
     return Math.max(arrivalsLeadMs, protosLeadMs, warmupLeadMs(plan, this.#options.workers));
@@ -144,7 +141,7 @@ export class LoadEngine {
   runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, cancel?: AbortSignal): Promise<PhaseResult> {
     const job = { phase, run, plan, inputs: { ...inputs, hasSamples: this.#options.wantsSamples?.(plan) ?? false } };
     const signal = AbortSignal.any([this.#closing.signal, ...(cancel === undefined ? [] : [cancel])]);
-    if (plan.script !== undefined) return this.#scriptEngine().runPhase(job, signal);
+    if (toolOf(plan).isScript) return this.#scriptEngine().runPhase(job, signal);
     const { guard, onLog, onSamples } = this.#options;
     return runPhaseInThread(job, {
       guard,
@@ -185,7 +182,7 @@ export class LoadEngine {
     return { open: own.open + open, made: own.made + made, requests: own.requests + requests };
   }
 
-  /** Returns the memory that the sandboxes and Python use now, and the CPU time of all that this engine has started. */
+  /** Returns the memory that child processes use now, and the CPU time of all that this engine has started. */
   sandboxUsage(): Pick<Usage, "cpuSeconds" | "residentBytes"> {
     const usages = this.#processEngines().map((engine) => engine.usage());
     const sum = (key: keyof Usage): number => usages.reduce((total, usage) => total + usage[key], 0);
@@ -203,16 +200,14 @@ export class LoadEngine {
   }
 
   #processEngines(): ProcessEngine[] {
-    return [this.#scripts, this.#locust].filter((engine) => engine !== null);
+    return [this.#scripts, ...this.#toolEngines.values()].filter((engine) => engine !== null);
   }
 
-  /** Returns null for a plan of flows. */
+  /** Returns null for a plan that runs in the threads of this process. */
   #processEngineOf(plan: Plan): ProcessEngine | null {
-    if (plan.locust === undefined) return plan.script === undefined ? null : this.#scriptEngine();
-    const { python } = this.#options;
-    if (python === undefined) throw new Error("it has no Python");
-    const locust = require("./locust/locust-engine.ts") as typeof import("./locust/locust-engine.ts");
-    return (this.#locust ??= new locust.LocustEngine({ ...this.#options, python, clock: this.#clock }));
+    const { isScript, engine } = toolOf(plan);
+    if (engine === undefined) return isScript ? this.#scriptEngine() : null;
+    return this.#toolEngines.getOrInsertComputed(plan.kind, () => engine()({ ...this.#options, clock: this.#clock }));
   }
 
   #scriptEngine(): ScriptEngine {

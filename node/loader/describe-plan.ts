@@ -9,6 +9,7 @@ import { isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
 import { isHttpTarget } from "../plan/syntax/url.ts";
 import type { Plan } from "../plan/types.ts";
+import { toolOf } from "../tools/table.ts";
 
 export interface Description {
   readonly name: string;
@@ -32,7 +33,7 @@ export function describePlan(plan: Plan, basePath = ""): Description {
     targets: plan.targets,
     basePath,
     minLoadThreads: threadsNeeded(plan),
-    ...(plan.locust && { files: Object.keys(plan.files ?? {}) }),
+    ...(toolOf(plan).format().own?.filesOf && { files: Object.keys(plan.files ?? {}) }),
     durationMs: durationMs(plan),
     iterations: counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + count!, 0),
     scenarios: plan.scenarios.map((one) => ({ name: one.name, executor: one.executor.kind, load: loadText(one) })),

@@ -1,10 +1,10 @@
 // Recognises what users give loadswarm although it cannot run it, and says what to do instead.
 
 import { LoadswarmError } from "../common/errors.ts";
+import { isScriptFile } from "../common/script-file.ts";
+import { toolOfFile } from "../tools/table.ts";
 import type { Input } from "./files/input.ts";
-import { isLocustfile } from "./options/locust-options.ts";
-import { isScriptFile } from "./options/script-options.ts";
-import { isK6Archive } from "./sources/k6/archive-paths.ts";
+import type { Source } from "./source.ts";
 
 interface Foreign {
   readonly name?: RegExp;
@@ -62,23 +62,23 @@ const FOREIGN: readonly Foreign[] = [
 const MAGIC = /^(?:PK\x03\x04|\x1f\x8b|%PDF-|\xff\xd8\xff)/;
 
 /** @throws LoadswarmError PLAN_INVALID, with one sentence that says what the input is and what to do */
-export function refuseForeign(input: Input): void {
-  const what = input.url === null ? whatIs(input) : null;
+export function refuseForeign(input: Input, sources: readonly Source[]): void {
+  const what = input.url === null ? whatIs(input, sources) : null;
   if (what !== null)
     throw new LoadswarmError("PLAN_INVALID", `${input.name === "-" ? "stdin" : input.shownName} is ${what}`, "");
 }
 
-function whatIs(input: Input): string | null {
+function whatIs(input: Input, sources: readonly Source[]): string | null {
   if (input.isFolder) return "a folder; name the plan, script or Artillery file in it";
   const head = input.head().toString("latin1");
-  if (head === "" || isK6Archive(input.head())) return null;
+  if (head === "" || sources.some((source) => source.isArchive?.(input.head()))) return null;
   // A recorded script holds binary request bodies in its strings.
   const isRecorded = isScriptFile(input.name) && /^[^\0-\x08]*\bimport\b[^\0-\x08]*["']k6/.test(head);
   if (!isRecorded && isBinary(head)) return "a binary file; give a URL, or a plan, script or Artillery file as text";
   // Without its byte order mark and its zero bytes, the ASCII in UTF-16 reads as it does in the other encodings.
   const text = head.replaceAll("\0", "").replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, "");
   // A script may hold any text in its strings.
-  const candidates = isScriptFile(input.name) ? [GATLING] : isLocustfile(input.name) ? [] : FOREIGN;
+  const candidates = isScriptFile(input.name) ? [GATLING] : toolOfFile(input.name)?.hasCode ? [] : FOREIGN;
   return candidates.find((each) => each.name?.test(input.name) || each.text?.test(text))?.says(input.shownName) ?? null;
 }
 

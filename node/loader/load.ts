@@ -3,6 +3,7 @@
 import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import type { LogLine } from "../load/base/resources.ts";
+import { TOOLS } from "../tools/table.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
 import { refuseForeign } from "./foreign.ts";
@@ -12,13 +13,12 @@ import { overrideSettings } from "./overrides.ts";
 import { PlanError } from "./plan-error.ts";
 import { proxyNotice } from "./proxy-notice.ts";
 import type { Context, Environment, Origin } from "./source.ts";
-import { SOURCES } from "./table.ts";
 
 /** Says who loads a test, and what it may use. */
 export interface Caller {
   readonly env?: Environment;
   readonly origin?: Origin;
-  /** The command line of another tool names its row of the table of sources, which then takes any input. */
+  /** The command line of another tool names the kind of its source, which then takes any input. */
   readonly kind?: string;
   /** If this is set, a test that has code is refused with this message before any of the code runs. */
   readonly scriptRefusal?: string | null;
@@ -27,7 +27,7 @@ export interface Caller {
 }
 
 export interface Loaded extends LoadedPlan {
-  /** The row of the table of sources that has loaded the test. */
+  /** The kind of the source that has loaded the test. */
   readonly kind: string;
   /** If true, the test has code of the user, so it needs agents that allow scripts. */
   readonly hasCode: boolean;
@@ -72,9 +72,12 @@ export async function load(source: string, options: SourceValues, caller: Caller
 
 async function read(input: Input, context: Context, kind?: string): Promise<Omit<Loaded, "hasCode">> {
   checkLoadFlags(context.options);
-  if (kind === undefined) refuseForeign(input);
-  const source = SOURCES.find((each) => (kind === undefined ? each.recognises(input) : each.kind === kind))!;
-  for (const other of SOURCES) {
+  const sources = TOOLS.flatMap((tool) => tool.sources());
+  if (kind === undefined) refuseForeign(input, sources);
+  const source =
+    sources.find((each) => (kind === undefined ? each.recognises?.(input) : each.kind === kind)) ??
+    sources.find((each) => each.recognises === undefined)!;
+  for (const other of sources) {
     const foreign = other.options.filter((spec) => !source.options.includes(spec));
     refuseGiven(foreign, context.options, other.noun(input), HINTS_FOR_FILES);
   }

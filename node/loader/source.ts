@@ -5,6 +5,7 @@ import type { LogLine } from "../load/base/resources.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";
 import type { SourceValues } from "./options/source-options.ts";
+import type { OptionSpec } from "./options/spec.ts";
 import type { Document } from "./overrides.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -34,3 +35,17 @@ export interface Read {
 
 /** Throws a `LoadswarmError` for what is wrong with the input, which the loader turns into diagnostics. */
 export type Reader = (input: Input, context: Context) => Read | Promise<Read>;
+
+/** One form in which users bring a test of some tool. */
+export interface Source {
+  readonly kind: string;
+  /** Completes the sentence "--option is only for …" about an input of another kind. */
+  noun(input: Input): string;
+  readonly options: readonly OptionSpec[];
+  /** The one source without this takes what no other recognises. */
+  recognises?(input: Input): boolean;
+  /** Returns true for the first bytes of a binary file that the source reads. */
+  isArchive?(head: Uint8Array): boolean;
+  /** The code of a source is loaded only when a test needs it. */
+  module(): Promise<{ read: Reader }>;
+}

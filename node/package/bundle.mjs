@@ -33,6 +33,19 @@ export const ENTRY_POINTS = [
   "node/loader/upload/main.ts",
 ];
 
+/**
+ * The table of tools names every part of every tool, so each bundle would hold the whole program. These entry points
+ * get the parts whose paths match, and all others get none.
+ * @type {Record<string, RegExp>}
+ */
+const TOOL_PARTS = {
+  "node/main.ts": /^/,
+  "node/loader/upload/main.ts": /\/(plan|loader)\//,
+  "node/agent/plan-thread.ts": /\/plan\//,
+  "node/cli/debug/job.ts": /\/runtime\.ts$/,
+  "node/load/threads/thread.mjs": /\/runtime\.ts$/,
+};
+
 /** Most runs load these packages, and none of them reads files of its own. The others stay where npm put them. */
 const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-string", "valibot", "yaml"]);
 
@@ -93,6 +106,21 @@ const sourceOf = (file) =>
 /** @param {string} file */
 const isOwn = (file) => !/^\.\.|(^|\/)node_modules\//.test(inPackage(file));
 
+/** @type {(parts: RegExp | undefined) => Plugin} */
+const toolParts = (parts) => ({
+  name: "tool parts",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\./ }, ({ path, importer, kind }) =>
+      kind !== "import-statement" && /^node\/tools\/[^/]+\/row\.ts$/.test(inPackage(importer)) && !parts?.test(path)
+        ? { path: "part", namespace: "absent" }
+        : null,
+    );
+    bundler.onLoad({ filter: /^/, namespace: "absent" }, () => ({
+      contents: 'throw new Error("this part of a tool is missing from TOOL_PARTS");',
+    }));
+  },
+});
+
 /** @type {Plugin} */
 const program = {
   name: "program",
@@ -148,14 +176,14 @@ function lineTable(text, folder) {
 }
 
 /**
- * Writes the bundles into a folder. Returns the paths of all files that they consist of or were made from.
+ * @param {string} entryPoint
  * @param {string} folder
- * @param {string} packageUrl The bundles find the package here. It may be relative to them.
+ * @param {string} packageUrl
  */
-export async function bundle(folder, packageUrl = new URL("../../", import.meta.url).href) {
-  const { outputFiles, metafile } = await build({
+function buildOne(entryPoint, folder, packageUrl) {
+  return build({
     absWorkingDir: PACKAGE,
-    entryPoints: ENTRY_POINTS.map((file) => ({ in: `./${file}`, out: bundleOf(file).replace(/\.mjs$/, "") })),
+    entryPoints: [{ in: `./${entryPoint}`, out: bundleOf(entryPoint).replace(/\.mjs$/, "") }],
     outdir: folder,
     outExtension: { ".js": ".mjs" },
     bundle: true,
@@ -167,7 +195,7 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     inject: [IN_BUNDLE],
     define: { BUNDLED_PACKAGE_URL: JSON.stringify(packageUrl) },
-    plugins: [program],
+    plugins: [toolParts(TOOL_PARTS[entryPoint]), program],
     sourcemap: "external",
     sourcesContent: false,
     legalComments: "none",
@@ -175,13 +203,24 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
     metafile: true,
     write: false,
   });
+}
+
+/**
+ * Writes the bundles into a folder. Returns the paths of all files that they consist of or were made from.
+ * @param {string} folder
+ * @param {string} packageUrl The bundles find the package here. It may be relative to them.
+ */
+export async function bundle(folder, packageUrl = new URL("../../", import.meta.url).href) {
+  const builds = await Promise.all(ENTRY_POINTS.map((entryPoint) => buildOne(entryPoint, folder, packageUrl)));
+  const outputFiles = builds.flatMap((each) => each.outputFiles);
+  const inputs = new Set(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   mkdirSync(folder, { recursive: true });
   const written = outputFiles.map(({ path, text }) => {
     const file = path.replace(/\.map$/, ".lines");
     writeFileSync(file, file === path ? inAscii(text) : lineTable(text, folder));
     return file;
   });
-  const read = Object.keys(metafile.inputs).filter((input) => !/^(required|builtin):[^.]/.test(input));
+  const read = [...inputs].filter((input) => !/^(required|builtin|absent):[^.]/.test(input));
   return [
     ...written,
     ...["package.json", ...read].map((input) =>

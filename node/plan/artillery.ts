@@ -1,7 +1,5 @@
 // Holds what the loader, the load engine and the command line all need to know about Artillery: its names and its
-// durations, and how the plan of a file with JavaScript differs from that of a k6 script.
-
-import type { Plan } from "./types.ts";
+// durations.
 
 /** The flags, the engines and the plugins follow this release. */
 export const ARTILLERY_VERSION = "2.0.34";
@@ -11,13 +9,6 @@ export const FAILED_CAPTURE = "Failed capture or match";
 
 /** This counts the exceptions at which Artillery would have crashed. It is no part of the report. */
 export const UNCAUGHT = "vusers.uncaught";
-
-/** This entry of `files` holds the flows of the Artillery file and its compiled processor. */
-export const ARTILLERY_BUNDLE = "(Artillery test)";
-
-export function isArtilleryScript({ script }: Pick<Plan, "script">): boolean {
-  return script?.bundle === ARTILLERY_BUNDLE;
-}
 
 /** These names begin the built-in metrics, to which a processor must not add. */
 const BUILT_IN =

@@ -1,9 +1,10 @@
 // Parses the text of a plan and returns either the validated plan with its warnings, or all of its errors.
 
 import * as v from "valibot";
+import { toolOfDocument } from "../tools/table.ts";
+import type { Tool } from "../tools/tool.ts";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
-import { LOCUST_PLAN, PLAN, SCRIPT_PLAN } from "./document/schema.ts";
 import { type Environment, environmentOf, fillSettings } from "./normalise/environment.ts";
 import { type Normalised, normalise } from "./normalise/normalise.ts";
 import { retarget } from "./normalise/retarget.ts";
@@ -78,33 +79,33 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   if (!isMap(value)) return failed([{ path: [], message: "must be a map with name, target and scenarios" }]);
   const excess = excessSteps(value);
   if (excess.length > 0) return failed(excess);
-  const isScript = isMap(value["script"]);
+  const tool = toolOfDocument(value);
+  const format = tool.format();
   const environment = environmentOf(value, options.env);
-  const unset = isScript ? [] : fillSettings(value, environment);
+  const unset = format.isGenerated ? [] : fillSettings(value, environment, format);
   if (unset.length > 0) return failed(unset);
-  const isLocust = value["locust"] !== undefined;
-  // A locustfile has no steps to move, so its target is simply replaced.
-  if (isLocust && options.target !== undefined) delete value["target"];
-  const chosen = chooseTarget(value, isScript ? {} : options);
-  const written = validate(chosen.values, environment);
+  // Such a test has no steps to move, so its target is simply replaced.
+  if (format.target === "optional" && options.target !== undefined) delete value["target"];
+  const chosen = chooseTarget(value, format.target === "none" ? {} : options);
+  const written = validate(chosen.values, tool, environment);
   if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
-  const moved = isScript || isLocust ? null : retarget(written, chosen.replacement);
-  const { plan, values, problems } = moved === null ? written : validate(moved.values, environment);
+  const moved = format.hasSteps ? retarget(written, chosen.replacement) : null;
+  const { plan, values, problems } = moved === null ? written : validate(moved.values, tool, environment);
   if (problems.length > 0) return failed(problems);
   const document = JSON.stringify(values);
   const bytes = Buffer.byteLength(document);
   if (bytes > LIMITS.textBytes)
     return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
-  if (isScript) return { ok: true, plan, document, warnings: [] };
-  if (isLocust) {
-    const warnings = [...chosen.warnings, ...bareDurations(values)];
+  if (format.isGenerated) return { ok: true, plan, document, warnings: [] };
+  if (!format.hasSteps) {
+    const warnings = [...chosen.warnings, ...bareDurations(values, format)];
     return { ok: true, plan, document, warnings: toDiagnostics(warnings, locate, "warnings") };
   }
   const warnings = [
     ...chosen.warnings,
     ...(moved?.warnings ?? []),
     ...written.warnings,
-    ...bareDurations(written.values),
+    ...bareDurations(written.values, format),
     ...uniqueTags(written.values),
     ...mistakenBodies(written.values),
     ...neverHolding(written.plan),
@@ -117,14 +118,14 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
 
 function validate(
   value: Record<string, unknown>,
+  tool: Tool,
   environment: Environment,
 ): Normalised & { readonly values: Record<string, unknown> } {
   const values = canonical(value);
-  const schema = values["locust"] !== undefined ? LOCUST_PLAN : isMap(values["script"]) ? SCRIPT_PLAN : PLAN;
-  const found = v.safeParse(schema, values).issues?.map(toProblem) ?? [];
+  const found = v.safeParse(tool.format().schema, values).issues?.map(toProblem) ?? [];
   // The `$schema` key is only for editors, so it must not affect the canonical document or the identity of the run.
   delete values["$schema"];
-  const normalised = normalise(values, validPaths(found), environment);
+  const normalised = normalise(values, tool, validPaths(found), environment);
   // The document keeps exactly the variables that its templates use, so that every agent parses it to the same plan.
   const { env } = normalised.plan;
   delete values["env"];

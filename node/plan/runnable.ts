@@ -1,5 +1,6 @@
 // Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
+import { toolOf } from "../tools/table.ts";
 import { tlsFiles } from "./files.ts";
 import { allRequestsOf } from "./requests.ts";
 import { type Path, pathText } from "./syntax/diagnostics.ts";
@@ -30,14 +31,9 @@ export function notRunnable(plan: Plan): Diagnostic[] {
   return diagnostics;
 }
 
-/** Returns true if the plan runs the user's own code, which only agents that allow scripts do. */
-export function hasCode({ script, locust }: Plan): boolean {
-  return (script ?? locust) !== undefined;
-}
-
 function* filesOf(plan: Plan): Generator<readonly [name: string, path: Path]> {
   for (const [name, { file }] of Object.entries(plan.data)) if (file !== undefined) yield [file, ["data", name]];
-  for (const name of plan.locust?.files ?? []) yield [name, ["locust", "file"]];
+  yield* toolOf(plan).format().own?.filesOf?.(plan) ?? [];
   for (const { name, path } of tlsFiles(plan.tls)) yield [name, path];
   for (const { step, path } of allRequestsOf(plan)) {
     const { payload } = step;

@@ -2,6 +2,8 @@
 
 /** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
 export interface Plan {
+  /** Names the row of `tools/table.ts` that knows this kind of test. */
+  readonly kind: string;
   readonly name: string;
   /** The origins that the plan may contact, as `scheme://host:port`. */
   readonly targets: readonly string[];
@@ -21,8 +23,6 @@ export interface Plan {
   readonly files?: Readonly<Record<string, BlobRef>>;
   /** The scenarios of a plan with a script run its exported functions. They have no steps, and the plan no targets. */
   readonly script?: ScriptSettings;
-  /** A plan with a locustfile has one scenario without steps, whose VUs are Locust's users. */
-  readonly locust?: LocustSettings;
   /** One agent runs these steps before the load starts. Their captures are visible in every flow. */
   readonly setup?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
@@ -66,46 +66,6 @@ export interface ScriptSettings {
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   /** The script's `options` after flags and variables were applied, under k6's names. */
   readonly options: Readonly<Record<string, unknown>>;
-}
-
-/** From `atMs` after the start of the run, the swarm's number of Locust users moves towards `users`. */
-export interface UsersChange {
-  readonly atMs: number;
-  readonly users: number;
-  /** This many users start or stop per second. */
-  readonly spawnRate: number;
-  /** New users are of these classes only. */
-  readonly classes?: readonly string[];
-}
-
-/** Paths are keys of `Plan.files`, or folders among them. */
-export interface LocustSettings {
-  readonly files: readonly string[];
-  readonly cwd: string;
-  readonly pythonPath: readonly string[];
-  /** The value of Locust's `--host`, which need not be a URL. */
-  readonly host: string | null;
-  /** The list is empty if all user classes run. */
-  readonly classes: readonly string[];
-  readonly tags: readonly string[];
-  readonly excludeTags: readonly string[];
-  readonly users: number;
-  readonly spawnRate: number;
-  /** This is null if only the shape, the file or a stop ends the run. */
-  readonly durationMs: number | null;
-  readonly stopTimeoutMs: number;
-  readonly resetStats: boolean;
-  /** If true, each process fires `quitting` with its own statistics. Otherwise that is left to the command. */
-  readonly quitting?: boolean;
-  /** The number of processes on each agent. It is -1 for as many as it allows, and null if the agent decides. */
-  readonly processes: number | null;
-  readonly logLevel: string;
-  /** These values are set on Locust's `parsed_options`. */
-  readonly options: Readonly<Record<string, unknown>>;
-  readonly env: Readonly<Record<string, string>>;
-  /** A recorded shape is in `changes`. A live one depends on the run, so each agent asks it while the run lasts. */
-  readonly shape: "recorded" | "live" | null;
-  readonly changes: readonly UsersChange[];
 }
 
 /** `ca`, `cert` and `key` each hold a key of `Plan.files`, PEM text, or `{{ secret.NAME }}`. */

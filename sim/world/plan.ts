@@ -22,6 +22,7 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
   } as const;
   const step = { ...request, timeoutMs: 1000, checks: [], captures: [] };
   return {
+    kind: "flow",
     name,
     targets: ["http://127.0.0.1:1"],
     start: { minAgents: 1, delayMs: 0 },

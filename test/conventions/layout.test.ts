@@ -13,6 +13,7 @@ import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
 const LAYERS: Record<string, string[]> = {
   node: [
     "main.ts",
+    "tools",
     "cli package",
     "api",
     "agent loader",
@@ -28,9 +29,10 @@ const LAYERS: Record<string, string[]> = {
     "cli.ts",
     "peers",
     "commands",
-    "invocation.ts",
     "breakpoint",
     "capacity debug local source",
+    "hooks.ts",
+    "invocation.ts",
     "samples",
     "client script",
     "args output",
@@ -41,7 +43,7 @@ const LAYERS: Record<string, string[]> = {
   "node/loader": [
     "upload",
     "load.ts",
-    "foreign.ts table.ts",
+    "foreign.ts",
     "sources",
     "convert source.ts",
     "files overrides.ts",
@@ -111,7 +113,7 @@ const LAYERS: Record<string, string[]> = {
     "protocols",
     "requests.ts",
     "schedule",
-    "files.ts schema steps.ts",
+    "files.ts format.ts schema steps.ts",
     "protobuf",
     "syntax",
     ".",
@@ -159,6 +161,10 @@ const ENTRY_POINTS = [
 ];
 
 const LOCAL_IMPORTS = IMPORTS.filter((each) => !each.isPackage && !each.from.startsWith("test/"));
+/** Every layer uses the table of tools, which names parts of every layer. */
+const LAYERED_IMPORTS = LOCAL_IMPORTS.filter(
+  ({ from, to }) => !from.startsWith("node/tools/") && !to.startsWith("node/tools/"),
+);
 const describeImport = ({ from, to }: Import) => `${from} -> ${to}`;
 
 /** Returns the entry of `LAYERS[folder]` that a file belongs to, and the number of its layer (-1 if it has none). */
@@ -175,7 +181,7 @@ describe("imports", () => {
       const isInside = (file: string) => file.startsWith(`${folder}/`);
       const unplaced = CODE_FILES.filter((file) => isInside(file) && placeOf(folder, file).layer < 0);
       assert.deepEqual(unplaced, [], "these files have no layer");
-      const upwards = LOCAL_IMPORTS.filter(({ from, to }) => {
+      const upwards = LAYERED_IMPORTS.filter(({ from, to }) => {
         // Any layer may start the program as a new process.
         if (!isInside(from) || !isInside(to) || ENTRY_POINTS.includes(to)) return false;
         const [importer, imported] = [placeOf(folder, from), placeOf(folder, to)];
@@ -186,7 +192,9 @@ describe("imports", () => {
   }
 
   it("have an order in every folder of node/ and sim/ that has subfolders", () => {
-    const parents = CODE_FILES.filter((file) => /^(node|sim)\/.*\//.test(file)).map((file) => dirname(dirname(file)));
+    const parents = CODE_FILES.filter((file) => /^(node|sim)\/(?!tools).*\//.test(file)).map((file) =>
+      dirname(dirname(file)),
+    );
     assert.deepEqual([...new Set(parents)].sort(), Object.keys(LAYERS).sort());
   });
 
@@ -208,7 +216,7 @@ describe("imports", () => {
 
   it("form no cycle, not even of types", () => {
     const edges = Map.groupBy(
-      LOCAL_IMPORTS.filter((each) => !each.isSpawn),
+      LAYERED_IMPORTS.filter((each) => !each.isSpawn),
       (each) => each.from,
     );
     const visited = new Set<string>();

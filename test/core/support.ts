@@ -57,6 +57,7 @@ export function plan(rate: number, seconds: number, more: Partial<Plan> = {}): P
   const curve = { startPerSecond: rate, stages: [{ durationMs: seconds * 1000, targetPerSecond: rate }] };
   const executor = { kind: "constant-arrival-rate", curve, maxVUs: null } as const;
   return {
+    kind: "flow",
     name: "p",
     targets: ["http://127.0.0.1:1"],
     start: { minAgents: 1, delayMs: 0 },

@@ -79,6 +79,7 @@ export function rate(from: number, to: number, durationMs: number, maxVUs: numbe
 
 export function planOf(target: string, ...scenarios: Scenario[]): Plan {
   return {
+    kind: "flow",
     name: "test",
     targets: [target],
     start: { minAgents: 1, delayMs: 0 },

@@ -43,6 +43,7 @@ thresholds:
   http_req_duration{name:first}: ["p(95)<50"]
 `;
   assert.deepEqual(parsed(text), {
+    kind: "flow",
     name: "x",
     targets: ["http://127.0.0.1:8080"],
     start: { minAgents: 1, delayMs: 0 },

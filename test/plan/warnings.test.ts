@@ -7,6 +7,7 @@ import { peakVus } from "../../node/load/vu-limit.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { DURATION_PATTERN } from "../../node/plan/syntax/units.ts";
 import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/warnings/written.ts";
+import { TOOLS } from "../../node/tools/table.ts";
 import { flow, plan } from "./plan-text.ts";
 
 function warningsOf(text: string, options?: ParseOptions): string[] {
@@ -99,7 +100,10 @@ test("every key of the schema that accepts a bare duration is searched for one",
   assert.ok(found.has("scenarios.*.flow.*.timeout"));
   const flows = ["setup", "teardown", "scenarios.*.vuSetup", "scenarios.*.flow"];
   const ofSteps = flows.flatMap((flow) => STEP_DURATION_PATHS.map((path) => `${flow}.*.${path}`));
-  assert.deepEqual([...found.difference(new Set([...DURATION_PATHS, ...ofSteps]))], []);
+  const ofTools = TOOLS.map((tool) => tool.format().own).flatMap(
+    (own) => own?.durations?.map((key) => `${own.key}.${key}`) ?? [],
+  );
+  assert.deepEqual([...found.difference(new Set([...DURATION_PATHS, ...ofSteps, ...ofTools]))], []);
 });
 
 test("the VUs of scenarios add up only while they overlap", () => {

@@ -5,11 +5,11 @@ import { hostname } from "node:os";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
+import { findPython, type PythonSettings } from "../../load/base/find-python.ts";
 import { allowEntryError, type GuardPolicy } from "../../load/base/guard.ts";
-import { findPython } from "../../load/locust/find-python.ts";
-import type { PythonSettings } from "../../load/locust/workspace.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
+import { toolOfDocument } from "../../tools/table.ts";
 import { isOperator } from "../../wire/permit.ts";
 import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
@@ -174,12 +174,12 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
 
 /** Without this check the mistake would show only in the log, once enough agents have joined. */
 function checkOwnScript({ planAtStart, allowScripts, python }: AgentConfig): void {
-  const plan: object = planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {};
-  if ("locust" in plan && !(allowScripts && python)) {
-    const message = "--publish names a locustfile, and this agent runs none";
+  const { noun, hasCode, needsPython } = toolOfDocument(planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {});
+  if (needsPython && !(allowScripts && python)) {
+    const message = `--publish names a ${noun}, and this agent runs none`;
     throw new LoadswarmError("CONFIG_INVALID", message, "add --allow-scripts and --python PATH");
   }
-  if (allowScripts === true || !("script" in plan)) return;
+  if (allowScripts === true || !hasCode) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
     "--publish names a script, and this agent runs none",

@@ -6,9 +6,9 @@ import type { RunSpec } from "../../core/records.ts";
 import { networkOf } from "../../load/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../load/base/resources.ts";
 import type { LoadEngine } from "../../load/engine.ts";
-import { hasCode } from "../../plan/runnable.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { Diagnostic, Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import type { BlobStore } from "../files/blob-store.ts";
 import type { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
@@ -138,7 +138,8 @@ export class Preparations {
   }
 
   #checkScript({ plan, planHash }: Wanted): void {
-    const refusal = hasCode(plan) ? this.#options.scripts.refusalOf(planHash, plan.locust !== undefined) : null;
+    const tool = toolOf(plan);
+    const refusal = tool.hasCode ? this.#options.scripts.refusalOf(planHash, tool) : null;
     if (refusal !== null) throw new LoadswarmError("CONFIG_INVALID", refusal, "see the manual's page on deployment");
   }
 

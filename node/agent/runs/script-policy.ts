@@ -6,6 +6,7 @@
 
 import type { MemberRecord } from "../../core/records.ts";
 import { isLoopbackAddress } from "../../mesh/addresses.ts";
+import type { Tool } from "../../tools/tool.ts";
 import { planHash } from "../../wire/plan-hash.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { isLoopback } from "../config/loopback.ts";
@@ -31,10 +32,10 @@ export class ScriptPolicy {
   }
 
   /** Returns why the agent may not run the script of the plan with this hash, or null if it may. */
-  refusalOf(hash: string, needsPython = false): string | null {
+  refusalOf(hash: string, tool?: Tool): string | null {
     const { allowScripts, python, operators, planAtStart } = this.#config;
-    if (needsPython && python === null)
-      return `it runs no locustfiles, because it was started without --python${allowScripts ? "" : " and --allow-scripts"}`;
+    if (tool?.needsPython && python === null)
+      return `it runs no ${tool.noun}s, because it was started without --python${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
     // With operators, every run that reaches this point has a verified permit or is the agent's own.
     if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;

@@ -5,6 +5,7 @@ import { formatDuration } from "../../plan/syntax/units.ts";
 import { wrapped } from "../../summary/columns.ts";
 import { type Group, grouped } from "./groups.ts";
 import type { CommandSpec } from "./options.ts";
+import { TOOL_COMMANDS } from "./tool-commands.ts";
 
 const EXAMPLES = [
   ["loadswarm run http://localhost:8080/ --rate 50 -d 30s", "Load one URL with 50 requests per second."],
@@ -15,7 +16,7 @@ const EXAMPLES = [
 /** What a newcomer needs comes first. A command that no group names is listed in the last one. */
 const COMMAND_GROUPS: readonly (readonly [title: string, names: readonly string[]])[] = [
   ["Get started", ["run", "init", "debug", "validate", "demo"]],
-  ["Run a test of another tool, with that tool's command line", ["k6", "locust", "artillery"]],
+  ["Run a test of another tool, with that tool's command line", Object.keys(TOOL_COMMANDS)],
   ["Look at results", ["report", "compare", "breakpoint"]],
   ["Use a swarm of machines", ["agent", "publish", "watch", "status", "scale", "stop", "keygen", "plan-capacity"]],
 ];

@@ -2,6 +2,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 
 /** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
 const PRECISION = 0.04;
@@ -34,7 +35,7 @@ type RangeFlags = Record<"rate" | "max-rate", number> & Record<"vus" | "max-vus"
 
 /** @throws LoadswarmError USAGE */
 export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus": maxVus }: RangeFlags): Range {
-  if (plan.locust === undefined) {
+  if (toolOf(plan).hooks?.().withUsers === undefined) {
     if ((vus ?? maxVus) === null) return { start: rate, max: maxRate, isUsers: false };
     throw new LoadswarmError("USAGE", "--vus and --max-vus are only for a locustfile", "Use --rate and --max-rate.");
   }

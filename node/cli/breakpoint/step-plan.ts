@@ -4,6 +4,7 @@
 import { type Document, replaceExecutors } from "../../loader/overrides.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 
 /** A count or a throughput would fail every step below the plan's own rate. */
 function dependsOnRate(
@@ -37,19 +38,11 @@ export class StepPlan {
     this.leftOut = leftOut;
   }
 
-  /** Returns the document in which the scenarios together start `rate` iterations per second. */
+  /** Returns the document in which the scenarios together start `rate` iterations per second, or have that many users. */
   at(rate: number, durationMs: number): string {
     const document = structuredClone(this.#document);
-    if (this.#plan.locust !== undefined) {
-      // For a locustfile, `rate` is the number of users. They start within the first fifth of the step.
-      const { shape: _replaced, ...locust } = document["locust"] as Record<string, unknown>;
-      const load = {
-        users: rate,
-        spawnRate: Math.ceil((5000 * rate) / durationMs),
-        duration: formatDuration(durationMs),
-      };
-      return JSON.stringify({ ...document, locust: { ...locust, ...load } });
-    }
+    const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};
+    if (withUsers !== undefined) return JSON.stringify(withUsers(document, rate, durationMs));
     replaceExecutors(document, this.#plan, (weights, i) => ({
       executor: "constant-arrival-rate",
       rate: (rate * weights[i]!) / weights.reduce((a, b) => a + b, 0),

@@ -44,12 +44,11 @@ export interface Breakpoint extends Bounds {
   readonly steps: readonly Step[];
 }
 
-export function stepOf(summary: Summary, rate: number, durationMs: number): Step {
+export function stepOf(summary: Summary, rate: number, durationMs: number, isUsers = false): Step {
   const { total, failed, unanswered } = summary.requests;
   const requests = total + unanswered;
   const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
   const seconds = Math.min(summary.durationSeconds, durationMs / 1000);
-  const isUsers = summary.locust !== undefined;
   const achievedRate = seconds > 0 ? (isUsers ? total : summary.iterations.started) / seconds : 0;
   const durations = trendOf(summary, "http_req_duration");
   const failure = failureOf(summary, failedFraction);

@@ -133,7 +133,7 @@ async function search(
         if (summary.state !== "stopped") text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
       }
-      const step = stepOf(summary, rate, durationMs);
+      const step = stepOf(summary, rate, durationMs, range.isUsers);
       const level = `${rate}${range.isUsers ? " users" : "/s"}`;
       const disturbance = whyDisturbed(summary);
       if (disturbance !== null && repeats === MAX_REPEATS) {

@@ -9,15 +9,12 @@ import { plainName, planText } from "../../loader/convert/plan-text.ts";
 import type { Conversion } from "../../loader/convert/recorded.ts";
 import { readText } from "../../loader/files/plan-file.ts";
 import { ARTILLERY_OPTIONS } from "../../loader/options/artillery-options.ts";
-import { variablesOf } from "../../loader/options/checks.ts";
-import { isArtilleryText } from "../../loader/sources/artillery/detect.ts";
-import { convertArtillery } from "../../loader/sources/artillery/load.ts";
-import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
-import { isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
+import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
+import { TOOLS } from "../../tools/table.ts";
 import type { Invocation } from "../invocation.ts";
-import { printWarning, warn } from "../warnings.ts";
+import { warn } from "../warnings.ts";
 
 /** A HAR file holds the responses too, so it may be far larger than its plan. V8's strings end at 512 MiB. */
 const MAX_HAR_BYTES = 256 * 1024 * 1024;
@@ -37,9 +34,8 @@ export async function command({ values, positionals, io }: Invocation<"convert">
   if (!isHar && (values.host.length > 0 || values.static))
     throw onlyFor(values.static ? "static" : "host", "a HAR file");
   if (!isCurl && !isHar) {
-    checkArtillery(file, text);
-    const plan = convertArtillery(file, text, values, variablesOf(values, io.env), (note) => printWarning(note, io));
-    io.stdout.write(planText(plan));
+    const convert = TOOLS.map((tool) => tool.hooks?.().convert).find((hook) => hook !== undefined)!;
+    io.stdout.write(planText(await convert(file, text, { values, positionals, io }, HINT)));
     return EXIT.pass;
   }
   // The environment may also come from a variable, which is not meant for this file.
@@ -53,17 +49,6 @@ export async function command({ values, positionals, io }: Invocation<"convert">
 
 function onlyFor(option: string, kind: string): LoadswarmError {
   return new LoadswarmError("USAGE", `--${option} is only for ${kind}`, "Leave the flag out.");
-}
-
-function checkArtillery(file: string, text: string): void {
-  if (Buffer.byteLength(text) > LIMITS.textBytes)
-    throw new LoadswarmError("PLAN_TOO_LARGE", `${file} is larger than ${LIMITS.textBytes} bytes`, HINT);
-  if (isArtilleryText(text)) return;
-  const [problem] = readYaml(text).problems;
-  const { line, column } = problem?.position ?? {};
-  const reason = problem === undefined ? "" : `: the value at ${line}:${column} ${problem.message}`;
-  const hint = `${HINT} An Artillery file has config and scenarios. JavaScript cannot be converted.`;
-  throw new LoadswarmError("USAGE", `${file} is not an Artillery script${reason}`, hint);
 }
 
 function print({ plan, notes }: Conversion, io: Invocation<"convert">["io"]): number {

@@ -9,6 +9,7 @@ import { filesOf } from "../../loader/files/plan-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import { type DebugInput, job } from "../debug/job.ts";
 import type { Invocation } from "../invocation.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
@@ -21,10 +22,12 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
   const [source] = positionals as [string];
   const loaded = await loadSource(source, values, io);
   const { plan } = loaded;
-  if (plan.locust !== undefined) {
+  const { isScript, hooks } = toolOf(plan);
+  const debug = hooks?.().debug;
+  if (debug !== undefined) {
     chosenScenarios(plan, values.scenario);
     const guard = guardOf(await allowedTargets(plan, values["allow-target"], io));
-    return (await import("../debug/locust.ts")).debugLocust(plan, guard, values, io);
+    return debug(plan, guard, values, io);
   }
   const files = filesOf(loaded);
   const directory = new SecretsDirectory(values["secrets-dir"], []);
@@ -32,12 +35,12 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     plan,
     scenarios: chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario)),
     guard: guardOf(await allowedTargets(plan, values["allow-target"], io)),
-    secrets: await directory.read([...secretNames(plan), ...(plan.script === undefined ? [] : await directory.list())]),
+    secrets: await directory.read([...secretNames(plan), ...(isScript ? await directory.list() : [])]),
     showsSecrets: values["show-secrets"],
     hasFullBodies: values["full-bodies"],
   };
   const write = (text: string): void => void io.stdout.write(text);
-  if (plan.script === undefined) {
+  if (!isScript) {
     const shared = Object.entries(files).map(([name, bytes]) => [name, inSharedMemory(bytes)]);
     return job(input, { files: Object.fromEntries(shared), emit: write });
   }

@@ -5,8 +5,8 @@ import { basename } from "node:path";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { printable } from "../../common/printable.ts";
+import { isScriptFile } from "../../common/script-file.ts";
 import { checkTarget } from "../../loader/options/checks.ts";
-import { isScriptFile } from "../../loader/options/script-options.ts";
 import { isHttpTarget } from "../../plan/syntax/url.ts";
 import type { Invocation } from "../invocation.ts";
 

@@ -3,6 +3,7 @@
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { toolOf } from "../../tools/table.ts";
 import { readKeyFile } from "../client/permit.ts";
 import { type Published, publishPlan } from "../client/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient } from "../client/swarm-source.ts";
@@ -10,7 +11,6 @@ import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { followerOf } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
-import { scriptOutputs } from "../source/script-outputs.ts";
 import { warn } from "../warnings.ts";
 
 /**
@@ -56,7 +56,12 @@ export async function command(
     return EXIT.pass;
   }
   const inputs = [file, ...plan.files, ...inputFiles(values)];
-  const usual = { ...values, onInterrupt: "stop", inputs, afterRun: scriptOutputs(plan, values) } as const;
+  const usual = {
+    ...values,
+    onInterrupt: "stop",
+    inputs,
+    afterRun: toolOf(plan.plan).hooks?.().afterRun?.(plan, values),
+  } as const;
   const following = { ...usual, ...adaptation.follow?.(plan, usual) };
   const { loaded, note, finish } = await followerOf(plan, { out: values.out, pushesK6Series: true }, following, io);
   const client = watchingClient(values, io, note);

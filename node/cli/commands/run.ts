@@ -3,9 +3,9 @@
 import { usableCores } from "../../agent/config/cores.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { Loaded } from "../../loader/load.ts";
-import { isK6File } from "../../loader/options/script-options.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { toolOf, toolOfFile } from "../../tools/table.ts";
 import type { Follower } from "../client/follow.ts";
 import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -13,11 +13,9 @@ import type { Io } from "../io.ts";
 import { localPython } from "../local/local-python.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { remoteWriteOf } from "../script/outputs.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { followerOf } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
-import { scriptOutputs } from "../source/script-outputs.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
 export async function command(
@@ -26,12 +24,11 @@ export async function command(
 ): Promise<number> {
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
-  const isScript = isK6File(source);
+  const { isScript = false, hooks } = toolOfFile(source) ?? {};
   // Compiling a long script and taking its reports would grow the heap by 30 MB. Gathering from other agents makes so
   // much garbage that a small heap would cost too much time.
   if (isScript && given.agents === 1) boundHeap();
-  const hasK6Names = given["remote-write-names"] !== "loadswarm";
-  const pushes = isScript && !adaptation.usesK6Names ? remoteWriteOf(given.out, io, hasK6Names) : {};
+  const pushes = adaptation.usesK6Names ? {} : hooks?.().agentOptions?.(given, io);
   const preparing = prepare(source, given, io, adaptation);
   // The plan of a script names no hosts, so its agent can start while it is compiled. An error is thrown below.
   preparing.catch(() => {});
@@ -63,7 +60,12 @@ async function prepare(
   const loaded = await (adaptation.load?.() ?? loadSource(source, values, io));
   warnAboutVus(loaded.plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
   const inputs = [source, ...loaded.files, ...inputFiles(values)];
-  const usual = { ...values, onInterrupt: "stop", inputs, afterRun: scriptOutputs(loaded, values) } as const;
+  const usual = {
+    ...values,
+    onInterrupt: "stop",
+    inputs,
+    afterRun: toolOf(loaded.plan).hooks?.().afterRun?.(loaded, values),
+  } as const;
   const out = { out: values.out, pushesK6Series: adaptation.usesK6Names === true };
   return followerOf(loaded, out, { ...usual, ...adaptation.follow?.(loaded, usual) }, io);
 }

@@ -4,17 +4,14 @@ import { EXIT } from "../../common/errors.ts";
 import { monotonicMs } from "../../load/base/clock.ts";
 import { type GuardPolicy, TargetGuard } from "../../load/base/guard.ts";
 import type { Phase, RunInputs, RunResources } from "../../load/base/resources.ts";
-import { compileFlows } from "../../load/flow/flow.ts";
-import { FlowRunner } from "../../load/flow/runner.ts";
 import { allocateArena, type ArenaMemory } from "../../load/recording/arena.ts";
 import { maskOf } from "../../load/recording/secret-mask.ts";
 import { SeriesReader } from "../../load/recording/series-reader.ts";
 import { shapeOf } from "../../load/recording/shape.ts";
 import type { JobHost } from "../../load/sandbox/job.ts";
 import type { SessionContext } from "../../load/session/context.ts";
-import type { Runner } from "../../load/session/runner.ts";
 import { limitedLog } from "../../load/threads/log.ts";
-import { phaseRunnerOf, scriptRunnerOf } from "../../load/threads/runners.ts";
+import { runtimeOf } from "../../load/threads/runners.ts";
 import { standaloneContext } from "../../load/threads/standalone-context.ts";
 import { FAILURES } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -73,7 +70,7 @@ class DebugRun {
     if (plan[phase] === undefined && plan.script?.[`${phase}TimeoutMs`] === undefined) return;
     this.#transcript.beginSection(title, plan[phase] ?? []);
     await this.#inContext(0, async (context) => {
-      const { outcome, data, error } = await (await phaseRunnerOf(plan))(phase, plan, context, true);
+      const { outcome, data, error } = await runtimeOf(plan).runPhase!(phase, plan, context, true);
       if (phase === "setup") this.#setupData = data;
       if (phase === "setup" && data !== null) this.#masking.learnSetup(data);
       if (outcome === "aborted") this.#abort(error);
@@ -84,20 +81,15 @@ class DebugRun {
   }
 
   async #iteration(index: number): Promise<void> {
-    const { name, vuSetup = [], flow } = this.#input.plan.scenarios[index]!;
+    const { plan } = this.#input;
+    const { name, vuSetup = [], flow } = plan.scenarios[index]!;
     this.#transcript.beginSection(`Scenario ${name}`, [...vuSetup, ...flow]);
     await this.#inContext(index, async (context, memory, aborted) => {
-      const runner = this.#runnerOf(context);
+      const runner = runtimeOf(plan).runnersOf(plan, true)(context);
       const ended = new Promise((resolve) => runner.iterationOf(0, 0, 0, resolve).begin(null, monotonicMs()));
       await Promise.race([ended, aborted]);
       if (hasException(memory)) this.#transcript.fail("The iteration ended with an exception.");
     });
-  }
-
-  #runnerOf(context: SessionContext): Runner {
-    const { plan } = this.#input;
-    if (plan.script !== undefined) return scriptRunnerOf(plan, context, true);
-    return new FlowRunner(compileFlows(plan, context.resources)[context.scenario]!, context, true);
   }
 
   /** Runs the body of a section with connections of its own, and ends the section. */

@@ -3,8 +3,8 @@
 import { dirname, resolve } from "node:path";
 import { EXIT } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
+import { findPython } from "../../load/base/find-python.ts";
 import { type GuardPolicy, networksOf } from "../../load/base/guard.ts";
-import { findPython } from "../../load/locust/find-python.ts";
 import { runPythonJob } from "../../load/locust/python.ts";
 import { errorOfFault, type Fault } from "../../loader/sources/locust/inspection.ts";
 import type { Plan } from "../../plan/types.ts";

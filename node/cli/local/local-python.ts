@@ -1,10 +1,11 @@
 // Chooses the Python of the agents that a command starts on this machine.
 
-import { findPython } from "../../load/locust/find-python.ts";
+import { findPython } from "../../load/base/find-python.ts";
 import type { Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import type { Io } from "../io.ts";
 
 /** Returns null if the plan needs none. @throws LoadswarmError CONFIG_INVALID if there is none */
-export function localPython({ locust }: Plan, named: string | null, io: Io): string | null {
-  return locust === undefined ? null : findPython(named, io.env);
+export function localPython(plan: Plan, named: string | null, io: Io): string | null {
+  return toolOf(plan).needsPython ? findPython(named, io.env) : null;
 }

@@ -41,9 +41,9 @@ export async function afterScriptRun(
   setupData: string | null = null,
 ): Promise<boolean> {
   const exportFile = flags["summary-export"] ?? (io.env["K6_SUMMARY_EXPORT"] || null);
-  if (loaded.plan.script === undefined || (exportFile === null && loaded.hasHandleSummary !== true)) return false;
+  if (exportFile === null && loaded.hasHandleSummary !== true) return false;
   const data = summaryData(summary, {
-    options: loaded.plan.script.options,
+    options: loaded.plan.script!.options,
     setupData,
     timeMetrics: loaded.timeMetrics ?? [],
     isStdOutTTY: io.stdout.isTTY === true,

@@ -37,7 +37,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Failures", <Failures summary={summary} />, failed],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
-    ["Logs", (summary.script || summary.locust) && <Logs run={run} />],
+    ["Logs", (summary.hasCode ?? summary.script) && <Logs run={run} />],
     ["Download", <Downloads run={run} summary={summary} />],
   ];
   const offered = views.filter(([, view]) => view !== undefined);

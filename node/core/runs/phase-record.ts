@@ -1,13 +1,13 @@
 // Provides pure functions on the parts of a run record that concern its preparation, its setup and its teardown.
 
 import type { Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import { FLOW_PHASE_TIMEOUT_MS, MAX_ABSENCES } from "../limits.ts";
 import type { Absence, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 
 /** Returns how long a phase may take, or null if the plan does not have it. */
 export function phaseTimeoutMs(plan: Plan, phase: Phase): number | null {
-  if (plan.script !== undefined) return plan.script[`${phase}TimeoutMs`] ?? null;
-  return plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS;
+  return plan.script?.[`${phase}TimeoutMs`] ?? (plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS);
 }
 
 const mayUseSecrets = new WeakMap<Plan, boolean>();
@@ -17,7 +17,7 @@ const mayUseSecrets = new WeakMap<Plan, boolean>();
  * secret does no harm, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
-  if ((plan.files ?? plan.script ?? plan.setup ?? plan.teardown) !== undefined) return true;
+  if (toolOf(plan).hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
   if (level === undefined) return false;
   if (!mayUseSecrets.has(plan)) mayUseSecrets.set(plan, /\bsecret\./.test(document));
   return mayUseSecrets.get(plan)!;

@@ -14,9 +14,9 @@ export const MAX_FAILURES = 100;
 const NOT_FAILED_REQUESTS = new Set(["check", "missing_capture", "idle_close", ...ITERATION_FAILURES]);
 
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */
-export function failuresOf(merged: Merged, isScript = false): Failure[] {
+export function failuresOf(merged: Merged, hasCode = false): Failure[] {
   // Every failure of a script has a cause, even if the request and the cause were folded under different names.
-  const all = [...explainedOf(merged), ...(isScript ? [] : unexplainedOf(merged))].sort(byFrequency);
+  const all = [...explainedOf(merged), ...(hasCode ? [] : unexplainedOf(merged))].sort(byFrequency);
   const rest = new Map<string, number>();
   for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);
   const sums = [...rest].map(([kind, count]) => ({ name: OTHER, status: 0, kind, reason: OTHER, count }));

@@ -24,17 +24,16 @@ import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
+import { TOOLS, toolOf } from "../../tools/table.ts";
 import type { RunState } from "../events.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { closedAtMs, endAtMs } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
-import { artilleryOf } from "./artillery.ts";
 import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
 import { withEffectiveStop } from "./late-stop.ts";
 import { liveOf } from "./live.ts";
-import { locustOf } from "./locust.ts";
 import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
 import {
   checksByGroupOf,
@@ -124,7 +123,7 @@ export function summarise(
     run: run.spec.id,
     plan: plan.name,
     state,
-    ...(plan.script && { script: true }),
+    ...(toolOf(plan).isScript && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
@@ -147,10 +146,9 @@ export function summarise(
     ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged, (plan.script ?? plan.locust) !== undefined),
+    failures: failuresOf(merged, toolOf(plan).hasCode),
     ...overflowOf(merged),
-    ...artilleryOf(merged),
-    ...locustOf(merged, plan),
+    ...toolFieldsOf(merged, plan),
     thresholds,
     generator: generatorOf(run, merged, iterations, clock),
     series,
@@ -553,4 +551,13 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   const lastMs = Math.min(fromMs + widthMs, clock.endAtMs - clock.startAtMs);
   const due = curve.firstAtOrAfter(lastMs - scenario.startTimeMs) - curve.firstAtOrAfter(fromMs - scenario.startTimeMs);
   return round((due * 1000) / widthMs);
+}
+
+/** Returns the fields that a tool adds to the summary of a run. */
+export type SummaryFields = (merged: Merged, plan: Plan) => Partial<Summary>;
+
+/** Every tool is asked, because a test that was converted to a plan of flows still gets its own tool's report. */
+function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
+  const { hasCode } = toolOf(plan);
+  return Object.assign(hasCode ? { hasCode } : {}, ...TOOLS.map((tool) => tool.summary?.()(merged, plan)));
 }

@@ -1,9 +1,9 @@
 // Holds what the users of an Artillery file share within one thread, and what they share within a scenario or a phase.
 
 import { CHECKS, REFUSED_HOSTS, type Tag } from "../../metrics/series/series.ts";
-import { ARTILLERY_BUNDLE } from "../../plan/artillery.ts";
 import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
+import { ARTILLERY_BUNDLE } from "../../tools/artillery/row.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import { type Network, networkOf } from "../base/network.ts";
 import type { RunResources } from "../base/resources.ts";

@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import type { Ownership, OwnershipOptions } from "../../plan/schedule/ownership.ts";
 import type { RangeTable } from "../../plan/schedule/range-table.ts";
 import type { Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { ScriptNumbers } from "./script-numbers.ts";
 
@@ -27,10 +28,11 @@ interface Owned extends OwnershipOptions {
 
 /** A thread calls this before a run starts, so that loading does not delay the first iterations. */
 export function loadDataModules(plan: Plan): void {
-  if (plan.script === undefined && !hasUniqueRows(plan)) return;
+  const { isScript } = toolOf(plan);
+  if (!isScript && !hasUniqueRows(plan)) return;
   require("../../plan/schedule/ownership.ts");
-  if (plan.script === undefined) require("../data/unique-rows.ts");
-  else require("./script-numbers.ts");
+  if (isScript) require("./script-numbers.ts");
+  else require("../data/unique-rows.ts");
 }
 
 function hasUniqueRows({ data }: Plan): boolean {
@@ -43,13 +45,14 @@ export function dataOptionsOf(plan: Plan, index: number, owned: Owned, nowMs: ()
   const none = { ownership: null, uniqueRows: null, scriptNumbers: null, tables, deal: null };
   // An executor with fixed iterations deals them itself.
   const dealt = tables.filter(({ pool }) => pool.kind !== "iterations");
-  if (plan.script === undefined ? !hasUniqueRows(plan) : dealt.length === 0) return none;
+  const { isScript } = toolOf(plan);
+  if (isScript ? dealt.length === 0 : !hasUniqueRows(plan)) return none;
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");
   const ownership = new owners.Ownership(owned);
   const deal = (): void => {
     for (const table of dealt) if (!table.hasDealt(thread)) table.deal(thread, ownership.firstStripe());
   };
-  if (plan.script !== undefined) {
+  if (isScript) {
     const numbers = require("./script-numbers.ts") as typeof import("./script-numbers.ts");
     return { ...none, ownership, deal, scriptNumbers: new numbers.ScriptNumbers(dealt[0]!) };
   }

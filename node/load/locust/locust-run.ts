@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../common/printable.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
+import type { PythonSettings } from "../base/find-python.ts";
 import { networksOf } from "../base/guard.ts";
 import type { RunInputs } from "../base/resources.ts";
 import type { ChildOptions } from "../child/child-run.ts";
@@ -14,7 +15,7 @@ import { BatchRecorder } from "./batches.ts";
 import type { SwarmUsers, Target } from "./messages.ts";
 import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
-import { createWorkspace, type PythonSettings, type Workspace } from "./workspace.ts";
+import { createWorkspace, type Workspace } from "./workspace.ts";
 
 /** Each agent gathers the statistics for its own live shape, and in a large swarm less often than once a second. */
 const MAX_GATHERS_PER_SECOND = 10;

@@ -4,7 +4,8 @@ import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { executorOf } from "../../plan/schedule/locust-ramp.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { scaledVus, vusAt, vusWith } from "../../plan/schedule/vu-time.ts";
-import type { Plan, RampingVusExecutor, Scenario, UsersChange } from "../../plan/types.ts";
+import type { Plan, RampingVusExecutor, Scenario } from "../../plan/types.ts";
+import type { UsersChange } from "../../tools/locust/plan/types.ts";
 import type { Layer, SwarmUsers, Target } from "./messages.ts";
 
 /** With this spawn rate, any number of users starts in one step. */

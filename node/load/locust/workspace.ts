@@ -3,16 +3,11 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join, relative, resolve } from "node:path";
-import type { LocustSettings, Plan } from "../../plan/types.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { LocustSettings } from "../../tools/locust/plan/types.ts";
+import type { PythonSettings, Variables } from "../base/find-python.ts";
 import type { RunInputs } from "../base/resources.ts";
 import { copyOf } from "../child/process.ts";
-import type { Variables } from "./find-python.ts";
-
-export interface PythonSettings {
-  readonly path: string;
-  /** If true, the agent belongs to a command of the user, whose variables and working directory the file keeps. */
-  readonly isLocal: boolean;
-}
 
 export interface Workspace {
   readonly cwd: string;

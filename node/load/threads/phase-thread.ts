@@ -8,7 +8,7 @@ import { TargetGuard } from "../base/guard.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { FromPhase, PhaseSettings } from "./messages.ts";
-import { phaseRunnerOf } from "./runners.ts";
+import { runtimeOf } from "./runners.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
 
@@ -25,7 +25,7 @@ const sampling = {
 };
 const arena = inputs.hasSamples ? new SamplingArena(shapeOf(plan), memory, sampling, `::${phase}`) : undefined;
 const context = standaloneContext(plan, { run, guard: new TargetGuard(guard), memory, resources, arena });
-const runPhase = await phaseRunnerOf(plan);
+const runPhase = runtimeOf(plan).runPhase!;
 
 post({ kind: "ready" });
 void runPhase(phase, plan, context).then(({ outcome, data, error }) => {

@@ -3,6 +3,7 @@
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Plan } from "../../plan/types.ts";
+import { toolOf } from "../../tools/table.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES } from "../limits.ts";
@@ -75,7 +76,7 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
 }
 
 function timedOut(plan: Plan, phase: Phase): string {
-  const remedy = plan.script === undefined ? "" : `; the option ${phase}Timeout allows more`;
+  const remedy = toolOf(plan).isScript ? `; the option ${phase}Timeout allows more` : "";
   return `timed out after ${phaseTimeoutMs(plan, phase) / 1000} s${remedy}`;
 }
 

@@ -1,10 +1,14 @@
-// What the load engine asks of an engine that runs the user's code in other processes: scripts, or locustfiles.
+// What the load engine asks of an engine that runs the user's code in other processes.
 
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
+import type { SharedClock } from "../base/clock.ts";
+import type { PythonSettings } from "../base/find-python.ts";
+import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
+import type { EngineListener } from "./listener.ts";
 
 /** The CPU time includes that of processes that have ended. */
 export interface Usage extends OpenCounts {
@@ -25,3 +29,17 @@ export interface ProcessEngine {
   /** Ends all processes. Each unfinished run gets a final report. */
   close(): Promise<void>;
 }
+
+/** What the agent gives the engine of a tool. */
+export interface ToolEngineOptions extends EngineListener {
+  readonly member: string;
+  readonly workers: number;
+  readonly clock: SharedClock;
+  readonly guard: GuardPolicy;
+  /** Tests that need Python run only if this is set. */
+  readonly python?: PythonSettings | undefined;
+  /** Resolves to the present summary of a run, from the whole swarm. */
+  gather?(run: string): Promise<object>;
+}
+
+export type EngineFactory = (options: ToolEngineOptions) => ProcessEngine;

@@ -1,15 +1,12 @@
-// Chooses the code that executes a plan's iterations and phases: that for flows, or that for scripts.
+// Asks a plan's tool for the code that executes its iterations and phases.
 
-import { createRequire } from "node:module";
-import { isArtilleryScript } from "../../plan/artillery.ts";
 import type { Plan } from "../../plan/types.ts";
+import { TOOLS, toolOf } from "../../tools/table.ts";
 import type { Phase } from "../base/resources.ts";
-import type { Flow } from "../flow/flow.ts";
+import type { Protocols } from "../protocols/protocols.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Runner } from "../session/runner.ts";
 import type { PhaseEnd } from "./messages.ts";
-
-const require = createRequire(import.meta.url);
 
 /** Returns the runner of the context's scenario. */
 export type RunnerFactory = (context: SessionContext) => Runner;
@@ -21,34 +18,23 @@ export type PhaseRunner = (
   skipsThinking?: boolean,
 ) => Promise<PhaseEnd>;
 
-export async function loadRunners(runsScripts: boolean): Promise<Runners> {
-  if (!runsScripts) return loadFlowRunners();
-  // Most scripts are k6's, so a thread loads their code while it waits for its plan.
-  await import("../script/runner.ts");
-  return (plan) => (context) => scriptRunnerOf(plan, context);
+/** What a tool provides to run its tests in load threads. */
+export interface Runtime {
+  runnersOf(plan: Plan, skipsThinking?: boolean): RunnerFactory;
+  /** Runs setup or teardown. A tool whose plans have neither needs none. */
+  readonly runPhase?: PhaseRunner;
+  /** Is called in the main thread before any load thread gets the plan, and throws if it cannot be run. */
+  check?(plan: Plan): unknown;
+  /** Is called in each load thread, so that the first iteration waits for no module. */
+  preload?(plan: Plan, protocols: Protocols): void;
 }
 
-export function scriptRunnerOf(plan: Plan, context: SessionContext, skipsThinking = false): Runner {
-  const Kind = isArtilleryScript(plan)
-    ? (require("../artillery/runner.ts") as typeof import("../artillery/runner.ts")).ArtilleryRunner
-    : (require("../script/runner.ts") as typeof import("../script/runner.ts")).ScriptRunner;
-  return new Kind(plan, context, skipsThinking);
+export function runtimeOf(plan: Plan): Runtime {
+  return toolOf(plan).runtime!();
 }
 
-async function loadFlowRunners(): Promise<Runners> {
-  const [{ compileFlows }, { FlowRunner }] = await Promise.all([
-    import("../flow/flow.ts"),
-    import("../flow/runner.ts"),
-  ]);
-  return (plan) => {
-    let flows: Flow[] | undefined;
-    // All scenarios of a run have the same resources.
-    return (context) => new FlowRunner((flows ??= compileFlows(plan, context.resources))[context.scenario]!, context);
-  };
-}
-
-export async function phaseRunnerOf(plan: Plan): Promise<PhaseRunner> {
-  if (isArtilleryScript(plan)) return (await import("../artillery/runner.ts")).runArtilleryPhase;
-  if (plan.script !== undefined) return (await import("../script/phase.ts")).runScriptPhase;
-  return (await import("../flow/phase.ts")).runFlowPhase;
+export function loadRunners(runsScripts: boolean): Runners {
+  // While it waits for its plan, a thread loads the first runtime that it could get, which is the most common one.
+  TOOLS.find(({ isScript = false }) => isScript === runsScripts)!.runtime!();
+  return (plan) => runtimeOf(plan).runnersOf(plan);
 }

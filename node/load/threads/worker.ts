@@ -23,7 +23,7 @@ import type {
   WorkerSettings,
 } from "./messages.ts";
 import { RunLoad } from "./run.ts";
-import { loadRunners } from "./runners.ts";
+import { loadRunners, runtimeOf } from "./runners.ts";
 import { watchSaturation } from "./saturation.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
@@ -42,8 +42,8 @@ const COLLECT_AFTER_MS = 500;
 const port = parentPort!;
 // A script is never run for a warm-up, so its threads save the time to load that code. A spare thread runs no scripts.
 const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
-const [runners, warmups] = await Promise.all([
-  loadRunners(runsScripts),
+const runners = loadRunners(runsScripts);
+const [warmups] = await Promise.all([
   runsScripts ? null : import("./warmup/warmup-run.ts"),
   runsScripts ? null : warmUpClient(),
 ]);
@@ -141,8 +141,7 @@ async function preload(message: PreloadMessage): Promise<void> {
     // A slow first request would make arrivals late, whereas VUs simply wait for it.
     if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
   } else {
-    const { loadDrivers } = await import("../flow/flow.ts");
-    whileLoading(() => loadDrivers(plan, protocols));
+    whileLoading(() => runtimeOf(plan).preload?.(plan, protocols));
   }
   // Threads are terminated rather than exiting, so what was loaded would otherwise never be cached.
   flushCompileCache();

@@ -10,7 +10,3 @@ export const INCLUDE = {
   help: "also give the agents these files, which the tasks of a locustfile read; may be repeated",
   flagOnly: true,
 } as const satisfies OptionSpec;
-
-export function isLocustfile(file: string): boolean {
-  return file.endsWith(".py") && !file.includes("://");
-}

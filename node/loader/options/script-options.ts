@@ -46,12 +46,3 @@ export interface K6Command {
   /** With null, the content says whether the input is an archive. */
   readonly type: "js" | "archive" | null;
 }
-
-export function isScriptFile(file: string): boolean {
-  return /\.[cm]?[jt]s$/i.test(file) && !/^[a-z][a-z\d+.-]*:\/\//i.test(file);
-}
-
-/** Returns true if the name is that of a script or of one of k6's archives. */
-export function isK6File(file: string): boolean {
-  return isScriptFile(file.replace(/\.tar$/i, ".js"));
-}

@@ -5,7 +5,7 @@ import { dirname, isAbsolute } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
-import { isScriptFile } from "../options/script-options.ts";
+import { isScriptFile } from "../../common/script-file.ts";
 import { MIN_AGENTS, SOURCE, type SourceValues } from "../options/source-options.ts";
 import { type OptionSpec, parseOption } from "../options/spec.ts";
 

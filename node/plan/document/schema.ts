@@ -7,7 +7,6 @@ import { SCHEMES, readTarget } from "../protocols/protocols.ts";
 import { HOSTS, PROXY, TLS } from "../schema/connection.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
-import { LOCUST } from "../schema/locust.ts";
 import { scalarJson } from "../schema/matcher.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
@@ -83,7 +82,7 @@ const OBSERVE = struct(
   },
 );
 
-const KEYS = {
+export const KEYS = {
   name: leaf(
     readName,
     { type: "string", pattern: NAME.source },
@@ -175,7 +174,7 @@ export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
 const { name, start, onMinority, precision, tls, proxy, hosts, thresholds } = KEYS;
 
-/** The command line makes such a plan from a k6 script. It has no target, because the script computes its URLs. */
+/** A command makes such a plan from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   name,
   start,
@@ -188,18 +187,4 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   script: SCRIPT,
   files: FILES,
   scenarios: dictionary("Maps a name to a scenario.", readName, SCENARIO_OF_SCRIPT, { min: 1, max: LIMITS.scenarios }),
-});
-
-/** The locustfile computes its URLs, so the target is optional. */
-export const LOCUST_PLAN: Schema = struct("A plan that runs a locustfile.", {
-  name,
-  target: KEYS.target,
-  start,
-  onMinority,
-  locust: LOCUST,
-  observe: KEYS.observe,
-  files: KEYS.files,
-  thresholds,
-  env: KEYS.env,
-  $schema: KEYS.$schema,
 });

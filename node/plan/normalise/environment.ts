@@ -1,6 +1,7 @@
 // Fills in `{{ env.NAME }}` where a plan has a setting such as a target or a rate. In templates the reference stays, and
 // its value is kept under the document's `env`, so that the value is escaped like any other and never read as a template.
 
+import type { Format } from "../format.ts";
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/is-map.ts";
@@ -30,10 +31,10 @@ const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
 const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */
-function* settingsOf(document: Values): Generator<readonly [unknown, Path, readonly string[]]> {
+function* settingsOf(document: Values, { own }: Format): Generator<readonly [unknown, Path, readonly string[]]> {
   const entries = (key: string): [string, unknown][] => Object.entries(isMap(document[key]) ? document[key] : {});
   yield [document, [], OF_PLAN];
-  yield [document["locust"], ["locust"], ["host", "users", "spawnRate", "duration", "options", "env"]];
+  if (own?.settings !== undefined) yield [document[own.key], [own.key], own.settings];
   yield [document["defaults"], ["defaults"], ["timeout", "http"]];
   for (const [name, table] of entries("data")) yield [table, ["data", name], ["csv", "json", "order"]];
   for (const [name, scenario] of entries("scenarios")) {
@@ -52,7 +53,7 @@ function* settingsOf(document: Values): Generator<readonly [unknown, Path, reado
 }
 
 /** Changes the document in place, and returns the problems. */
-export function fillSettings(document: Values, environment: Environment): Problem[] {
+export function fillSettings(document: Values, environment: Environment, format: Format): Problem[] {
   const problems: Problem[] = [];
   const filled = (value: unknown, path: Path): unknown => {
     if (Array.isArray(value)) return value.map((each, i) => filled(each, [...path, i]));
@@ -70,7 +71,7 @@ export function fillSettings(document: Values, environment: Environment): Proble
     });
     return text !== value && /^(?:-?\d{1,15}(?:\.\d+)?|true|false)$/.test(text) ? typed(text) : text;
   };
-  for (const [map, path, keys] of settingsOf(document)) {
+  for (const [map, path, keys] of settingsOf(document, format)) {
     if (isMap(map)) for (const key of keys) if (Object.hasOwn(map, key)) map[key] = filled(map[key], [...path, key]);
   }
   return problems;

@@ -1,11 +1,12 @@
 // Converts the key `locust` of a valid document into its settings and the one scenario that stands for the users.
 
+import type { LocustSettings, UsersChange } from "../../tools/locust/plan/types.ts";
 import { LIMITS } from "../defaults.ts";
 import { executorOf, LOCUST_SCENARIO } from "../schedule/locust-ramp.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { FOREVER, FOREVER_MS } from "../syntax/forever.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
-import type { LocustSettings, Plan, UsersChange } from "../types.ts";
+import type { Plan } from "../types.ts";
 
 /** After the stop timeout, `on_stop` and the listeners of `test_stop` have this long before the process is killed. */
 const CLOSING_MS = 30_000;

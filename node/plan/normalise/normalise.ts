@@ -1,6 +1,7 @@
 // Converts the plain values of a document into a `Plan` and validates the rules that span several keys. Parts that
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
+import type { Tool } from "../../tools/tool.ts";
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
@@ -19,7 +20,6 @@ import type { DataTable, OnMinority, Plan, Scenario } from "../types.ts";
 import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
-import { readLocust } from "./locust.ts";
 import { readTags } from "./request.ts";
 import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
@@ -48,13 +48,17 @@ export interface Normalised {
  * Returns the plan and any problems beyond those that the schema found. The plan is complete only if there are no
  * problems of either kind. `isValid(path)` returns false if the schema found an error at or below the path.
  */
-export function normalise(document: Values, isValid: (path: Path) => boolean, environment: Environment): Normalised {
+export function normalise(
+  document: Values,
+  tool: Tool,
+  isValid: (path: Path) => boolean,
+  environment: Environment,
+): Normalised {
   const problems: Problem[] = [];
   const data = readTables(document["data"], problems, isValid);
-  const isLocust = document["locust"] !== undefined;
-  const isScript = isLocust || isMap(document["script"]);
-  const targets =
-    isScript && !(isLocust && "target" in document) ? [] : readTargets(document["target"], problems, isValid);
+  const { target, hasSteps = false, own } = tool.format();
+  const hasTargets = target === "required" || (target === "optional" && "target" in document);
+  const targets = hasTargets ? readTargets(document["target"], problems, isValid) : [];
   const settings = readSettings(document, targets, problems, isValid);
   const protos = readProtos(document["protos"], problems, isValid);
   const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
@@ -73,7 +77,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     warnings: [],
     isValid,
   };
-  const { scenarios: flows, phases } = normaliseFlows(isScript ? withoutSteps(scenarioMap) : document, context);
+  const { scenarios: flows, phases } = normaliseFlows(hasSteps ? document : withoutSteps(scenarioMap), context);
   const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
   const isComplete =
     ["setup", "scenarios", "teardown"].every((key) => isValid([key])) &&
@@ -86,11 +90,12 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     data,
     names: context.names,
     declared: declaredMetrics(document),
-    isScript,
+    hasSteps,
   };
   const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
   const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
   const plan: Plan = {
+    kind: tool.kind,
     name: typeof document["name"] === "string" ? document["name"] : "",
     targets: targets ?? [],
     start: {
@@ -105,8 +110,8 @@ export function normalise(document: Values, isValid: (path: Path) => boolean, en
     thresholds,
     ...settings,
     ...phases,
-    ...(isLocust && isValid(["locust"]) ? readLocust(document, problems) : {}),
-    ...(isScript || !isComplete || !isValid([]) ? {} : usageOf(context)),
+    ...(own !== undefined && isValid([own.key]) ? own.read(document, problems) : {}),
+    ...(!hasSteps || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
   checkUniqueRows(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };

@@ -20,7 +20,7 @@ type Values = Readonly<Record<string, unknown>>;
 
 export function readThresholds(
   written: unknown,
-  known: KnownSteps & { readonly declared: DeclaredMetrics; readonly isScript: boolean },
+  known: KnownSteps & { readonly declared: DeclaredMetrics; readonly hasSteps: boolean },
   problems: Problem[],
   isValid: (path: Path) => boolean,
 ): { thresholds: Threshold[]; selectors: Map<string, Selector> } {
@@ -33,7 +33,7 @@ export function readThresholds(
   for (const [text, list] of Object.entries(written).slice(0, LIMITS.thresholds)) {
     const path = ["thresholds", text];
     const selector = readSelector(text, { declared, isKnown: (tag, value) => selectable.isKnown(tag, value) });
-    const tags = selector.ok ? selectedTags(selector.value, selectable, known.isScript) : selector;
+    const tags = selector.ok ? selectedTags(selector.value, selectable, known.hasSteps) : selector;
     if (!tags.ok) problems.push({ path, message: tags.message, atKey: true });
     if (!selector.ok || !Array.isArray(list)) continue;
     selectors.set(text, selector.value);
@@ -46,9 +46,9 @@ export function readThresholds(
   return { thresholds, selectors };
 }
 
-/** A script sets its tags while it runs, so any selector may match. */
-function selectedTags(selector: Selector, selectable: Selectable, isScript: boolean): Read<Tags> {
-  if (isScript) return good(selector.tags);
+/** Code sets its tags while it runs, so any selector may match. */
+function selectedTags(selector: Selector, selectable: Selectable, hasSteps: boolean): Read<Tags> {
+  if (!hasSteps) return good(selector.tags);
   if (!OBSERVED_METRICS.has(selector.metric)) return selectable.resolve(selector);
   return Object.keys(selector.tags).length === 0 ? good({}) : bad(`${selector.metric} has no tags to select by`);
 }

@@ -1,6 +1,7 @@
 // Turns Locust's user counts and spawn rates into stages.
 
-import type { RampingVusExecutor, UsersChange } from "../types.ts";
+import type { UsersChange } from "../../tools/locust/plan/types.ts";
+import type { RampingVusExecutor } from "../types.ts";
 import { vusAt } from "./vu-time.ts";
 
 /** A plan with a locustfile has one scenario of this name. */

@@ -1,6 +1,7 @@
 // Warns about values that are valid but were probably written by mistake: durations without a unit, tags that
 // never repeat, bodies in the syntax of other tools, and environment variables that were not substituted.
 
+import type { Format } from "../format.ts";
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { NESTED_FLOWS, PHASES, SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
@@ -21,8 +22,6 @@ export const DURATION_PATHS: readonly string[] = [
   "scenarios.*.defaults.timeout",
   "defaults.timeout",
   "observe.interval",
-  "locust.duration",
-  "locust.stopTimeout",
   "thresholds.*.*.delayAbortEval",
 ];
 
@@ -43,8 +42,9 @@ function* matching(document: Values, ofPlan: readonly string[], ofStep: readonly
     for (const pattern of ofStep) yield* valuesAt(step, pattern.split("."), path);
 }
 
-export function* bareDurations(document: Values): Generator<Problem> {
-  for (const [path, value] of matching(document, DURATION_PATHS, STEP_DURATION_PATHS)) {
+export function* bareDurations(document: Values, { own }: Format): Generator<Problem> {
+  const paths = [...DURATION_PATHS, ...(own?.durations ?? []).map((key) => `${own!.key}.${key}`)];
+  for (const [path, value] of matching(document, paths, STEP_DURATION_PATHS)) {
     if (typeof value !== "number" || value === 0) continue;
     yield { path, message: `has no unit, so it means ${value} ms; write ${value}s for seconds, or ${value}ms` };
   }

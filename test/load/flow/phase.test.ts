@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runFlowPhase } from "../../../node/load/flow/phase.ts";
-import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { Protocols } from "../../../node/load/protocols/protocols.ts";
+import { runAlone } from "../../../node/load/threads/warmup/run-alone.ts";
 import { REQUESTS } from "../../../node/metrics/series/series.ts";
 import { contextOf, rowsOf } from "../session/support.ts";
 import { guard, inputsOf, parsed, SCENARIO, startRecorder } from "./support.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { TargetGuard } from "../../../node/load/base/guard.ts";
-import { runAlone } from "../../../node/load/flow/run-alone.ts";
+import { runAlone } from "../../../node/load/threads/warmup/run-alone.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { failuresOf, rowsOf } from "../session/support.ts";
 import { startTarget } from "../support.ts";

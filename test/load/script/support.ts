@@ -27,6 +27,7 @@ export async function loadFile(file: string, settings = {}) {
   const { options, metrics, files: opened } = await inspectScript(bundle, env, read);
   const executor = { kind: "per-vu-iterations", vus: 10_000, iterations: 1, maxDurationMs: 1000 };
   const plan = {
+    kind: "k6",
     targets: [],
     scenarios: [{ name: "main", exec: "default", flow: [], executor, startTimeMs: 0, gracefulStopMs: 0 }],
     thresholds: selectors.map((tags) => ({ tags })),

@@ -6,7 +6,6 @@ import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { TargetGuard } from "../../../node/load/base/guard.ts";
 import { NO_INPUTS } from "../../../node/load/base/resources.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
-import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
 import { Protocols } from "../../../node/load/protocols/protocols.ts";
 import { NO_EVALUATION } from "../../../node/load/session/evaluation.ts";
@@ -14,6 +13,7 @@ import { StepFailures } from "../../../node/load/session/failures.ts";
 import { reservedTags } from "../../../node/load/session/keys.ts";
 import { Operation } from "../../../node/load/session/operation.ts";
 import { Session } from "../../../node/load/session/session.ts";
+import { runAlone } from "../../../node/load/threads/warmup/run-alone.ts";
 import { gateOf, planOf, rate, scenario, startTarget, step } from "../support.ts";
 import { contextOf, exchangeOf, failuresOf, FakeProtocols, rowsOf } from "./support.ts";
 

@@ -15,6 +15,7 @@ const RUN = `steady-simulate-${Math.floor((EPOCH_MS + 3000) / 2000).toString(36)
 const SEEDS = [1, 2, 3, 4, 5];
 
 const PLAN: Plan = {
+  kind: "flow",
   name: "steady",
   targets: ["http://127.0.0.1:1"],
   start: { minAgents: 1, delayMs: 0 },

@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { parseArgs } from "node:util";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
-import { findPython } from "../../../load/locust/find-python.ts";
+import { findPython } from "../../../load/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import { INCLUDE } from "../../../loader/options/locust-options.ts";
 import { ENV, PYTHON } from "../../../loader/options/source-options.ts";

@@ -4,7 +4,7 @@ import { relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { FilledLocustForm, LocustForm } from "../../../common/locust-form.ts";
-import { findPython } from "../../../load/locust/find-python.ts";
+import { findPython } from "../../../load/base/find-python.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import { LOAD } from "../../../loader/options/source-options.ts";

@@ -2,7 +2,7 @@
 
 import type { HttpStep, Plan } from "../../../plan/types.ts";
 import { TargetGuard } from "../../base/guard.ts";
-import { runAlone } from "../../flow/run-alone.ts";
+import { runAlone } from "./run-alone.ts";
 import { startStubServer } from "./stub-server.ts";
 
 /**
@@ -38,6 +38,7 @@ export async function warmUp(): Promise<void> {
 function planOf(origin: string): Plan {
   const executor = { kind: "per-vu-iterations", vus: 1, iterations: REQUESTS, maxDurationMs: 1000 } as const;
   return {
+    kind: "flow",
     name: GET.name,
     targets: [origin],
     start: { minAgents: 1, delayMs: 0 },

@@ -2,8 +2,8 @@
 
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { readYaml } from "../../../plan/syntax/source.ts";
+import { isLocustfile } from "../../../tools/locust/row.ts";
 import type { Input } from "../../files/input.ts";
-import { isLocustfile } from "../../options/locust-options.ts";
 
 export function isForLocust(input: Input): boolean {
   if (isLocustfile(input.name)) return true;

@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { PlacedError } from "../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
-import { findPython } from "../../../load/locust/find-python.ts";
+import { findPython } from "../../../load/base/find-python.ts";
 import { runPythonJob } from "../../../load/locust/python.ts";
 import type { Context } from "../../source.ts";
 

@@ -5,7 +5,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
-import { runAlone } from "../../../../node/load/flow/run-alone.ts";
 import {
   type Escape,
   escapeComponent,
@@ -14,6 +13,7 @@ import {
   inBody,
   inUrl,
 } from "../../../../node/load/flow/values/escape.ts";
+import { runAlone } from "../../../../node/load/threads/warmup/run-alone.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { forSeeds } from "../../../support/random.ts";
 import { failuresOf } from "../../session/support.ts";

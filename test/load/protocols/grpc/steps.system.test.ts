@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { runAlone } from "../../../../node/load/flow/run-alone.ts";
+import { runAlone } from "../../../../node/load/threads/warmup/run-alone.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { protosFor, skip, startGrpc } from "../../../support/servers/grpc.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";

@@ -1,6 +1,6 @@
 // Runs a flow of WebSocket steps or event streams as one VU, and reduces what was recorded.
 
-import { runAlone } from "../../../../node/load/flow/run-alone.ts";
+import { runAlone } from "../../../../node/load/threads/warmup/run-alone.ts";
 import { guard, parsed, SCENARIO } from "../../flow/support.ts";
 import { failuresOf, rowsOf } from "../../session/support.ts";
 

@@ -6,11 +6,11 @@ import { type Bundle, type Loose, TEST_ID_MARK } from "../../../../load/artiller
 import { fill, FUNCTIONS } from "../../../../load/artillery/templates.ts";
 import type { LogLine } from "../../../../load/base/resources.ts";
 import { Job } from "../../../../load/sandbox/job.ts";
-import { ARTILLERY_BUNDLE } from "../../../../plan/artillery.ts";
 import { parsePlan } from "../../../../plan/parse.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
+import { ARTILLERY_BUNDLE } from "../../../../tools/artillery/row.ts";
 import { mediaTypeOf } from "../../../convert/http.ts";
 import { filled } from "../../../convert/plan-text.ts";
 import { withBlobs } from "../../../files/blobs.ts";

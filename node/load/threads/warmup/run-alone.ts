@@ -1,17 +1,16 @@
 // Runs iterations of one scenario in the current thread, one after the other and outside any run or swarm.
 
-import type { Plan } from "../../plan/types.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { Gate } from "../base/gate.ts";
-import type { TargetGuard } from "../base/guard.ts";
-import type { RunInputs } from "../base/resources.ts";
-import { Protocols } from "../protocols/protocols.ts";
-import { allocateArena, Arena, type ArenaMemory } from "../recording/arena.ts";
-import { shapeOf } from "../recording/shape.ts";
-import type { Observer } from "../session/observer.ts";
-import { Targets } from "../session/targets.ts";
-import { compileFlows } from "./flow.ts";
-import { FlowRunner } from "./runner.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { monotonicMs } from "../../base/clock.ts";
+import { Gate } from "../../base/gate.ts";
+import type { TargetGuard } from "../../base/guard.ts";
+import type { RunInputs } from "../../base/resources.ts";
+import { Protocols } from "../../protocols/protocols.ts";
+import { allocateArena, Arena, type ArenaMemory } from "../../recording/arena.ts";
+import { shapeOf } from "../../recording/shape.ts";
+import type { Observer } from "../../session/observer.ts";
+import { Targets } from "../../session/targets.ts";
+import { runtimeOf } from "../runners.ts";
 
 export interface AloneOptions {
   readonly guard: TargetGuard;
@@ -38,9 +37,10 @@ export async function runAlone(plan: Plan, scenario: number, options: AloneOptio
     () => {},
   );
   const targets = new Targets(plan.targets);
-  const context = { run, scenario, targets, arena, protocols, gate, observer, intervalOf: () => 0 };
+  const resources = options.inputs && { resources: { ...options.inputs, log() {}, abort() {} } };
+  const context = { ...resources, run, scenario, targets, arena, protocols, gate, observer, intervalOf: () => 0 };
   try {
-    const runner = new FlowRunner(compileFlows(plan, options.inputs)[scenario]!, context, skipsThinking);
+    const runner = runtimeOf(plan).runnersOf(plan, skipsThinking)(context);
     for (let k = 0; k < iterations; k++)
       await new Promise((ended) => runner.iterationOf(k, 0, k, ended).begin(null, monotonicMs()));
   } finally {

@@ -6,6 +6,12 @@ import { LoadswarmError } from "../../common/errors.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+export interface PythonSettings {
+  readonly path: string;
+  /** If true, the agent belongs to a command of the user, whose variables and working directory the file keeps. */
+  readonly isLocal: boolean;
+}
+
 const NO_PYTHON = "Install Python 3 and Locust (pip install locust), or name your Python with --python.";
 
 function isProgram(path: string): boolean {

@@ -1,0 +1,46 @@
+// Defines the places at which a tool can change what a command does. Every hook is optional.
+
+import type { GuardPolicy } from "../load/base/guard.ts";
+import type { LoadedPlan } from "../loader/files/plan-file.ts";
+import type { SourceValues } from "../loader/options/source-options.ts";
+import type { Document } from "../loader/overrides.ts";
+import type { Plan } from "../plan/types.ts";
+import type { Follower, FollowOptions } from "./client/follow.ts";
+import type { Invocation } from "./invocation.ts";
+import type { Io } from "./io.ts";
+
+export interface OutChoice {
+  readonly out: readonly string[];
+  /** If false, `experimental-prometheus-rw` is left to the local agents, which push their own series. */
+  readonly pushesK6Series: boolean;
+}
+
+export interface CommandHooks {
+  /** Carries out `run` or `publish` if one of its arguments is a file of the tool. */
+  around?(argv: readonly string[], io: Io, command: () => Promise<number>): Promise<number>;
+  /** Returns more options for the agents that `run` starts. */
+  agentOptions?(values: Invocation<"run">["values"], io: Io): Partial<Invocation<"run">["values"]>;
+  /** Returns what happens with the final summary, before it is printed. */
+  afterRun?(
+    loaded: LoadedPlan,
+    values: SourceValues & { readonly "allow-target"?: readonly string[] },
+  ): FollowOptions["afterRun"];
+  /** Follows a run with the outputs of `--out`. The plan that it returns must be published in place of `loaded`. */
+  follow?<L extends LoadedPlan>(
+    loaded: L,
+    choice: OutChoice,
+    options: FollowOptions,
+    io: Io,
+  ): Promise<Follower & { loaded: L }>;
+  /** Takes the place of `debug` for a tool that has no runtime. Resolves to the exit code. */
+  debug?(plan: Plan, guard: GuardPolicy, values: Invocation<"debug">["values"], io: Io): Promise<number>;
+  /** Returns the document of one step of `breakpoint`, which then raises the number of users and not a rate. */
+  withUsers?(document: Document, users: number, durationMs: number): object;
+  /** Returns the plan for a text that `convert` recognises as neither HAR nor curl. */
+  convert?(file: string, text: string, invocation: Invocation<"convert">, hint: string): Promise<object>;
+}
+
+export interface OwnCommand {
+  /** Takes the arguments after the name of the tool, and resolves to the exit code. */
+  command(argv: readonly string[], io: Io): Promise<number>;
+}

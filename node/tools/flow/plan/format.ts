@@ -1,0 +1,6 @@
+// The format of loadswarm's own plans. Their language is defined in node/plan, because all tools share most of it.
+
+import { PLAN } from "../../../plan/document/schema.ts";
+import type { Format } from "../../../plan/format.ts";
+
+export const format: Format = { schema: PLAN, target: "required", hasSteps: true };

@@ -1,0 +1,22 @@
+// The format of a plan that runs a locustfile.
+
+import { KEYS } from "../../../plan/document/schema.ts";
+import type { Format } from "../../../plan/format.ts";
+import { readLocust } from "../../../plan/normalise/locust.ts";
+import { LOCUST } from "../../../plan/schema/locust.ts";
+import { struct } from "../../../plan/syntax/schema-kit.ts";
+
+const { name, target, start, onMinority, observe, files, thresholds, env, $schema } = KEYS;
+const keys = { name, target, start, onMinority, locust: LOCUST, observe, files, thresholds, env, $schema };
+
+export const format: Format = {
+  schema: struct("A plan that runs a locustfile.", keys),
+  target: "optional",
+  own: {
+    key: "locust",
+    settings: ["host", "users", "spawnRate", "duration", "options", "env"],
+    durations: ["duration", "stopTimeout"],
+    read: readLocust,
+    filesOf: (plan) => plan.locust!.files.map((file) => [file, ["locust", "file"]]),
+  },
+};
