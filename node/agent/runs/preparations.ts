@@ -133,7 +133,7 @@ export class Preparations {
     const files = Object.fromEntries(entries);
     const inputs = { files, secrets: { ...(await this.#secretsOfScript(plan, files)), ...named }, setupData: null };
     const flaw = networkOf(plan, inputs)?.flaw ?? null;
-    if (flaw !== null) throw new Error(flaw.reason.replace(/^not sent: /, ""));
+    if (flaw !== null) throw new Error(flaw.message);
     return inputs;
   }
 

@@ -5,6 +5,7 @@ import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import { ARTILLERY_BUNDLE } from "../../tools/artillery/row.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import { describeRefusal } from "../base/guard.ts";
 import { type Network, networkOf } from "../base/network.ts";
 import type { RunResources } from "../base/resources.ts";
 import type { SessionContext } from "../session/context.ts";
@@ -118,16 +119,14 @@ export class Scope {
   }
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
-  recordRefusal(origin: string, reason: string): string {
-    const host = new URL(origin).hostname.replace(/^\[(.*)\]$/, "$1");
+  recordRefusal(origin: string, refusal: Exchange): string {
+    const { host, text: rest } = describeRefusal(origin, refusal);
     const { series } = this.context.arena;
     series.add(
       series.intern(seriesKey(REFUSED_HOSTS, [{ name: "host", value: host, isReserved: false }]), "counter"),
       1,
     );
-    const text = reason.includes("--allow-target")
-      ? `The test sends to ${host}, which is not allowed. If you may test that host, allow it with --allow-target ${host}`
-      : `The test sends to ${host}, which is refused: ${reason}`;
+    const text = `The test sends to ${rest}`;
     this.logOnce(text, "error");
     return text;
   }

@@ -119,10 +119,10 @@ export class User implements Iteration, Owner {
       this.#requests.delete(promise);
       resolve(exchange!);
     };
-    const onCutShort = (_: number, isRefused: boolean, reason = ""): void => {
+    const onCutShort = (_: number, isRefused: boolean, refusal?: Exchange): void => {
       this.isRefused = isRefused;
       const closed = "the target closed a connection without reading the request";
-      this.#stop(isRefused ? this.scope.recordRefusal(request.origin, reason) : closed);
+      this.#stop(isRefused ? this.scope.recordRefusal(request.origin, refusal!) : closed);
       setImmediate(() => this.#end());
     };
     this.session.send(operation, request, { onCapture() {}, onDone, onCutShort }, monotonicMs());

@@ -43,18 +43,18 @@ export class ConnectionRules {
     });
   }
 
-  /** Returns the error for a blocked name or address. The script runtime gives it k6's code by its words. */
+  /** Returns the error for a blocked name or address. */
   refusalOf(host: string): RequestError | null {
     if (isIP(host) !== 0) {
       const [block] = this.#blacklist.find(([, list]) => list.check(host, familyOf(host))) ?? [];
       return block === undefined
         ? null
-        : new RequestError("other", `IP (${host}) is in a blacklisted range (${block})`);
+        : new RequestError("other", `IP (${host}) is in a blacklisted range (${block})`, "BLACKLISTED_IP");
     }
     const pattern = this.#options.blockHostnames?.find((each) => matchesHost(each, host));
     return pattern === undefined
       ? null
-      : new RequestError("other", `hostname (${host}) is in a blocked pattern (${pattern})`);
+      : new RequestError("other", `hostname (${host}) is in a blocked pattern (${pattern})`, "BLOCKED_HOSTNAME");
   }
 
   /** Returns the addresses to try for a new connection, in order. `inTurn` puts the next one of a round in front. */
@@ -62,7 +62,8 @@ export class ConnectionRules {
     const { select, policy = "preferIPv4" } = this.#options.dns ?? {};
     const ofFamily = found.filter(({ family }) => policy === "any" || policy.endsWith(String(family)));
     const usable = ofFamily.length > 0 || policy.startsWith("only") ? ofFamily : [...found];
-    if (usable.length === 0) return new RequestError("dns", `ENODATA: the host name has no ${policy.slice(4)} address`);
+    if (usable.length === 0)
+      return new RequestError("dns", `ENODATA: the host name has no ${policy.slice(4)} address`, "ENODATA");
     const refusal = usable.map(({ address }) => this.refusalOf(address)).find((each) => each !== null);
     if (refusal !== undefined) return refusal;
     if (select === "first") return usable.slice(0, 1);

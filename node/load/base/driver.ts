@@ -127,6 +127,8 @@ export interface Exchange {
    * code or the reason phrase of the status. It is called only for a failure, so the text is built only then.
    */
   reason(): string;
+  /** The `errorCode` of the error's detail. HTTP and WebSocket requests have it. */
+  readonly errorCode?: string | undefined;
   /**
    * Returns the first bytes of the response body, already decompressed, if the body was kept or the status was 400 or
    * above. For a gRPC error it returns the whole status message. Otherwise the result is empty.

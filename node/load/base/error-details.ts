@@ -9,10 +9,12 @@ export interface ErrorDetail {
    * an id. If there is a standard code for the error, the text has the form `CODE: description`.
    */
   readonly reason: string;
+  /** Node's code, such as ECONNRESET, or one of ours for an error that a runtime must tell from others of its kind. */
+  readonly errorCode?: string | undefined;
 }
 
-export function errorDetail(kind: ErrorKind, reason: string): ErrorDetail {
-  return { kind, reason };
+export function errorDetail(kind: ErrorKind, reason: string, errorCode?: string): ErrorDetail {
+  return errorCode === undefined ? { kind, reason } : { kind, reason, errorCode };
 }
 
 /** Returns the error of a request whose timeout struck in this phase. */
@@ -31,10 +33,10 @@ export const TIMED_OUT = {
 } as const;
 
 /** The target closed the connection without an error. `closedDuring` tells at which point of a request it did. */
-export const CLOSED = errorDetail("reset", "connection closed without a response");
-const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request was sent");
-const CLOSED_NEW = errorDetail("reset", "new connection closed without a response");
-const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response");
+export const CLOSED = errorDetail("reset", "connection closed without a response", "EOF");
+const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request was sent", "EOF");
+const CLOSED_NEW = errorDetail("reset", "new connection closed without a response", "EOF");
+const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response", "UNEXPECTED_EOF");
 
 /** A close on a new connection is told apart, because a TLS port answers plain text in that way. */
 export function closedDuring(
@@ -46,7 +48,7 @@ export function closedDuring(
   return isNewConnection ? CLOSED_NEW : CLOSED;
 }
 
-export const IDLE_CLOSE = errorDetail("idle_close", "idle connection closed just as the request was sent");
+export const IDLE_CLOSE = errorDetail("idle_close", "idle connection closed just as the request was sent", "EOF");
 export const CLIENT_CLOSED = errorDetail("reset", "the load thread closed its connections");
 export const HELD_BACK = errorDetail("reset", "not sent again because the agent's lease had lapsed");
 export const PLAIN_TO_TLS = errorDetail("protocol", "plain text was sent to a TLS port");

@@ -160,7 +160,7 @@ export class TargetGuard {
       const usable = addresses?.filter((each) => family === 0 || each.family === family) ?? [];
       if (refusal !== null) callback(refusal as NodeJS.ErrnoException, options.all ? [] : "");
       else if (usable.length === 0) {
-        callback(new RequestError("dns", "ENODATA: the host name has no address"), options.all ? [] : "");
+        callback(new RequestError("dns", "ENODATA: the host name has no address", "ENODATA"), options.all ? [] : "");
       } else if (options.all) callback(null, usable as LookupAddress[]);
       else callback(null, usable[0]!.address, usable[0]!.family);
     });
@@ -173,7 +173,9 @@ export class TargetGuard {
   checkProxied(hostname: string, done: (refusal: RequestError | null) => void): void {
     this.#sharedLookup(hostname, (error, addresses) => {
       if (error === null && addresses.length > 0) return done(this.#refusalOfAny(hostname, addresses));
-      done(this.#hosts.has(hostKey(hostname)) ? null : new RequestError("blocked", UNKNOWN_BEHIND_PROXY));
+      done(
+        this.#hosts.has(hostKey(hostname)) ? null : new RequestError("blocked", UNKNOWN_BEHIND_PROXY, "NOT_ALLOWED"),
+      );
     });
   }
 
@@ -199,14 +201,34 @@ export class TargetGuard {
 
   #refusal(address: string, host: string): RequestError | null {
     if (isIP(address) === 0 || isIn(forbidden, address)) {
-      return new RequestError("blocked", NEVER_A_TARGET, `${host} is ${address}, which is never a target`);
+      return new RequestError(
+        "blocked",
+        NEVER_A_TARGET,
+        "NEVER_A_TARGET",
+        `${host} is ${address}, which is never a target`,
+      );
     }
     if (isIn(this.#allowed, address) || this.#hosts.has(hostKey(host))) return null;
-    return new RequestError("blocked", NOT_ALLOWED, `${host} is ${address}, which this agent does not allow`);
+    return new RequestError(
+      "blocked",
+      NOT_ALLOWED,
+      "NOT_ALLOWED",
+      `${host} is ${address}, which this agent does not allow`,
+    );
   }
 }
 
 /** Host names are compared case-insensitively and without the trailing dot of a fully qualified name. */
 function hostKey(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
+}
+
+type Refusal = { readonly errorCode?: string | undefined; reason(): string };
+
+/** Returns the host to which the guard has refused a request, and the words that follow "sends to" in the log. */
+export function describeRefusal(origin: string, refusal: Refusal): { host: string; text: string } {
+  const host = new URL(origin).hostname.replace(/^\[(.*)\]$/, "$1");
+  const advice = `If you may test that host, allow it with --allow-target ${host}`;
+  const why = refusal.errorCode === "NOT_ALLOWED" ? `not allowed. ${advice}` : `refused: ${refusal.reason()}`;
+  return { host, text: `${host}, which is ${why}` };
 }

@@ -85,7 +85,8 @@ export function networkOf(
       byHost.find(({ domains }) => domains.some((pattern) => matchesHost(pattern, host)))?.context;
     return { ...plain, key: hash, flaw: null, context, proxy: httpProxy, rules, contextFor };
   } catch (error) {
-    const flaw = new RequestError("other", `not sent: ${(error as Error).message}`);
+    const { message } = error as Error;
+    const flaw = new RequestError("other", `not sent: ${message}`, undefined, message);
     return { ...plain, key: flaw.reason, flaw, context: null, proxy: null };
   }
 }

@@ -8,11 +8,13 @@ import { CLOSED, type ErrorDetail, errorDetail, withoutValues } from "./error-de
 export class RequestError extends Error implements ErrorDetail {
   readonly kind: ErrorKind;
   readonly reason: string;
+  readonly errorCode: string | undefined;
 
   /** Unlike the reason, the message may name the host and the address. */
-  constructor(kind: ErrorKind, reason: string, message = reason) {
+  constructor(kind: ErrorKind, reason: string, errorCode?: string, message = reason) {
     super(message);
     this.reason = reason;
+    this.errorCode = errorCode;
     this.name = "RequestError";
     this.kind = kind;
   }
@@ -104,16 +106,22 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
 export function errorOf(error: unknown): ErrorDetail {
   if (error instanceof RequestError) return error;
   if ((error as { code?: unknown } | null)?.code === "UND_ERR_SOCKET") return CLOSED;
-  return errorDetail(classify(error), reasonOf(error));
+  const inner = innermost(error);
+  if (inner instanceof RequestError) return errorDetail(classify(error), inner.reason, inner.errorCode);
+  const code = (inner as { code?: unknown } | null)?.code;
+  return errorDetail(classify(error), reasonOf(inner), typeof code === "string" ? code : undefined);
 }
 
-function reasonOf(error: unknown, depth = 0): string {
-  if (error instanceof RequestError) return error.reason;
+function innermost(error: unknown, depth = 0): unknown {
+  if (!(error instanceof Error)) return error;
+  const hasCode = typeof (error as { code?: unknown }).code === "string";
+  const inner: unknown = error instanceof AggregateError ? error.errors[0] : hasCode ? null : error.cause;
+  return inner instanceof Error && depth < 4 ? innermost(inner, depth + 1) : error;
+}
+
+function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return withoutValues(String(error));
   const { code } = error as { code?: unknown };
-  const inner: unknown =
-    error instanceof AggregateError ? error.errors[0] : typeof code === "string" ? null : error.cause;
-  if (inner instanceof Error && depth < 4) return reasonOf(inner, depth + 1);
   // undici puts the parser's finding in parentheses after a fixed sentence.
   const flaw = error.name === "HTTPParserError" ? /\((.+)\)/.exec(error.message)?.[1] : undefined;
   if (flaw !== undefined) return `malformed response: ${flaw}`;

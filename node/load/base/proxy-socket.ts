@@ -171,8 +171,11 @@ export class ProxySocket extends Duplex {
   /** An error before the tunnel stands is the proxy's, and its reason says so. */
   #fail(error: Error): void {
     const isOfProxy = this.openingTimeout === REACHING_PROXY || this.openingTimeout === AWAITING_TUNNEL;
-    const { kind, reason } = errorOf(error);
-    this.destroy(isOfProxy ? new RequestError(kind, `proxy: ${reason}`) : error);
+    const { kind, reason, errorCode } = errorOf(error);
+    // Other codes, such as ECONNREFUSED, would be taken for the target's.
+    this.destroy(
+      isOfProxy ? new RequestError(kind, `proxy: ${reason}`, kind === "tls" ? errorCode : undefined) : error,
+    );
   }
 }
 

@@ -18,10 +18,12 @@ export class Unsent implements Call, Exchange {
   readonly bytesSent = 0;
   readonly bytesReceived = 0;
   readonly body = NO_BODY;
+  readonly errorCode: string | undefined;
   readonly #reason: string;
 
-  constructor({ kind, reason }: ErrorDetail, sink: Sink) {
+  constructor({ kind, reason, errorCode }: ErrorDetail, sink: Sink) {
     this.error = kind;
+    this.errorCode = errorCode;
     this.#reason = reason;
     sink.onSettled(this);
   }

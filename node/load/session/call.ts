@@ -17,7 +17,7 @@ export interface Caller {
   /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
   onDone(endMs: number, exchange?: Exchange): void;
   /** The session has ended the iteration and aborted its other calls. A refusal comes with the guard's reason. */
-  onCutShort(endMs: number, isRefused: boolean, reason?: string): void;
+  onCutShort(endMs: number, isRefused: boolean, refusal?: Exchange): void;
 }
 
 export interface CallOwner {
@@ -26,7 +26,7 @@ export interface CallOwner {
   /** The target closed an idle connection without reading the request. */
   onUnread(caller: Caller, exchange: Exchange): void;
   /** This agent's allow-list refuses a target of the plan. */
-  onRefused(caller: Caller, origin: string, reason: string): void;
+  onRefused(caller: Caller, origin: string, refusal: Exchange): void;
 }
 
 export class SessionCall implements Sink, Waiter, EvaluationSink {
@@ -211,7 +211,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       return this.#owner.onUnread(caller, exchange);
     }
     if (exchange.bytesSent > 0) operation.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
-    this.#owner.onRefused(caller, exchange.origin ?? request.origin, exchange.reason());
+    this.#owner.onRefused(caller, exchange.origin ?? request.origin, exchange);
   }
 
   #takeBack(): void {

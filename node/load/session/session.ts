@@ -126,12 +126,12 @@ export class Session implements CallOwner {
     caller.onCutShort(endMs, false);
   }
 
-  onRefused(caller: Caller, origin: string, reason: string): void {
+  onRefused(caller: Caller, origin: string, refusal: Exchange): void {
     const { arena, scenario, targets, intervalOf } = this.context;
     this.abortCalls();
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
-    caller.onCutShort(monotonicMs(), true, reason);
+    caller.onCutShort(monotonicMs(), true, refusal);
   }
 
   #idleCall(): SessionCall {

@@ -115,6 +115,18 @@ for (const [name, source] of Object.entries(MODULES)) {
       assert.deepEqual([server.handshakes, script.ledger().dropped], [[], 1]);
       assert.deepEqual(script.logs, ["The script sends to 127.0.0.1, which is refused: not allowed"]);
     });
+
+    it("advises --allow-target by the refusal's code, whatever its words", async (t) => {
+      using server = await startWebSocketServer();
+      using script = await start(server.url);
+      t.mock.method(
+        script.context.protocols.guard,
+        "refusalOfHost",
+        () => new RequestError("blocked", "no", "NOT_ALLOWED"),
+      );
+      await script.iterate();
+      assert.match(script.logs.join(), /allow it with --allow-target 127\.0\.0\.1$/);
+    });
   });
 }
 

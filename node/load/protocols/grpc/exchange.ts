@@ -94,6 +94,10 @@ export class GrpcExchange implements Exchange {
     return this.http.bytesReceived;
   }
 
+  get errorCode(): string | undefined {
+    return this.http.errorCode;
+  }
+
   reason(): string {
     if (this.#errorDetail !== null) return this.#errorDetail.reason;
     if (this.http.error !== null) return this.http.reason();

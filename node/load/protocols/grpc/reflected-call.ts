@@ -82,7 +82,10 @@ export class ReflectedService {
     const reason = isUnknown ? "the target does not offer it; list .proto files under protos" : exchange.reason();
     // The calls that waited were not sent, so they cannot have met a closed idle connection.
     const kind = exchange.error === "idle_close" ? "reset" : (exchange.error ?? "other");
-    this.#failure = errorDetail(kind, kind === "blocked" ? reason : `not sent: server reflection failed: ${reason}`);
+    this.#failure =
+      kind === "blocked"
+        ? errorDetail(kind, reason, exchange.errorCode)
+        : errorDetail(kind, `not sent: server reflection failed: ${reason}`);
     this.#retryAtMs = monotonicMs() + RETRY_MS;
   }
 

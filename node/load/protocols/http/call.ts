@@ -32,7 +32,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   #body: KeptBody | null = null;
   /** The first bytes of an error response whose body is not kept. */
   #start: Buffer = NO_BODY;
-  #reason: string | null = null;
+  #errorDetail: ErrorDetail | null = null;
   readonly #sink: Sink;
   readonly #deadline: Queue;
 
@@ -56,8 +56,12 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return sizeErrorOf(this.#body);
   }
 
+  get errorCode(): string | undefined {
+    return this.#errorDetail?.errorCode;
+  }
+
   reason(): string {
-    return this.#reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
   }
 
   sample(): Buffer {
@@ -96,9 +100,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   fail(errorDetail: ErrorDetail): void {
     if (!this.settle(errorDetail.kind)) return;
-    this.#reason = (
-      errorDetail === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : errorDetail
-    ).reason;
+    this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : errorDetail;
     this.#sink.onSettled(this);
   }
 

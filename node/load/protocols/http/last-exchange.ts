@@ -50,6 +50,10 @@ export abstract class LastExchange implements Exchange {
     return this.last?.peer ?? null;
   }
 
+  get errorCode(): string | undefined {
+    return this.last?.errorCode;
+  }
+
   get resetCode(): number | undefined {
     return this.last?.resetCode;
   }

@@ -237,7 +237,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   readonly #body: KeptBody | null;
   /** The first bytes of an error response whose body is not kept. */
   #start: Buffer = NO_BODY;
-  #reason: string | null = null;
+  #errorDetail: ErrorDetail | null = null;
   #sentBefore = 0;
   #receivedBefore = 0;
   #settled = false;
@@ -273,8 +273,12 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }
 
+  get errorCode(): string | undefined {
+    return this.#errorDetail?.errorCode;
+  }
+
   reason(): string {
-    return this.#reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
   }
 
   sample(): Buffer {
@@ -309,7 +313,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   /** Fails the request and notifies the sink. */
   #fail(errorDetail: ErrorDetail): void {
     if (this.#settled) return;
-    this.#reason = (errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail).reason;
+    this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail;
     this.#end(errorDetail.kind);
     this.#sink.onSettled(this);
   }

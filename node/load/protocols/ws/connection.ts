@@ -55,8 +55,8 @@ const readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 const PROTOCOLS = ["http/1.1"];
 
 const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");
-const CLOSED_EARLY = errorDetail("reset", "connection closed during the WebSocket handshake");
-export const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a close frame");
+const CLOSED_EARLY = errorDetail("reset", "connection closed during the WebSocket handshake", "UNEXPECTED_EOF");
+export const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a close frame", "EOF");
 const NOT_CLOSED = timedOut("waiting for the server's close frame");
 
 export class Connection implements FrameSink {

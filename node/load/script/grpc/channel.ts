@@ -89,9 +89,9 @@ export abstract class ChannelCall implements Caller, Sink {
   }
 
   /** Only a refusal cuts a script's iteration short. */
-  onCutShort(_endMs: number, _isRefused: boolean, reason = ""): void {
+  onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     const { vu, destination } = this.channel;
-    vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(destination.origin, reason) });
+    vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(destination.origin, refusal!) });
   }
 
   /** Ends the call as CANCELLED, because its client has been closed. */

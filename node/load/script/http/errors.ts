@@ -1,7 +1,6 @@
 // Gives the failure of a request the `error` text and the `error_code` that k6 documents for it.
 
 import type { Exchange } from "../../base/driver.ts";
-import { SWITCHED_PROTOCOLS } from "../../protocols/http/h1/error-details.ts";
 
 export interface Failure {
   readonly code: number;
@@ -29,30 +28,33 @@ export class InvalidRequest extends Error {
   }
 }
 
-/** These are matched against the reason of a failed exchange. A missing message means the reason itself. */
-const BY_REASON: readonly (readonly [RegExp, number, string?])[] = [
-  [/^ECONNREFUSED/, 1212, "dial: connection refused"],
-  [/^ETIMEDOUT/, 1211, "dial: i/o timeout"],
-  [/^ECONNRESET/, 1220, "read: connection reset by peer"],
-  [/^EPIPE/, 1201, "write: broken pipe"],
-  [/^ENOTFOUND|^ENODATA/, 1101, "lookup: no such host"],
-  [/^IP .* is in a blacklisted range/, 1110, "ip is blacklisted"],
-  [/^hostname .* is in a blocked pattern/, 1111, "hostname is blocked"],
-  [/^connection closed during/, GENERIC, "unexpected EOF"],
-  [/connection closed/, GENERIC, "EOF"],
-  [/ALTNAME|HOSTNAME_MISMATCH/, 1311, "x509: certificate doesn't match hostname"],
-  [/SELF_SIGNED|^UNABLE_TO_/, 1310, "x509: unknown authority"],
-  [/does not speak TLS/, 1301, "tls: first record does not look like a TLS handshake"],
+/** These are matched against the `errorCode` of a failed exchange, of which Node has whole families. */
+const BY_CODE: readonly (readonly [RegExp, Failure])[] = [
+  [/^ECONNREFUSED$/, { code: 1212, message: "dial: connection refused" }],
+  [/^ETIMEDOUT$/, { code: 1211, message: "dial: i/o timeout" }],
+  [/^ECONNRESET$/, { code: 1220, message: "read: connection reset by peer" }],
+  [/^EPIPE$/, { code: 1201, message: "write: broken pipe" }],
+  [/^(ENOTFOUND|ENODATA)$/, { code: 1101, message: "lookup: no such host" }],
+  [/^BLACKLISTED_IP$/, { code: 1110, message: "ip is blacklisted" }],
+  [/^BLOCKED_HOSTNAME$/, { code: 1111, message: "hostname is blocked" }],
+  [/^UNEXPECTED_EOF$/, { code: GENERIC, message: "unexpected EOF" }],
+  [/^EOF$/, { code: GENERIC, message: "EOF" }],
+  [/^SWITCHED_PROTOCOLS$/, SWITCHED],
+  [/ALTNAME|HOSTNAME_MISMATCH/, { code: 1311, message: "x509: certificate doesn't match hostname" }],
+  [/SELF_SIGNED|^UNABLE_TO_/, { code: 1310, message: "x509: unknown authority" }],
+  [
+    /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/,
+    { code: 1301, message: "tls: first record does not look like a TLS handshake" },
+  ],
 ];
 
 const BY_KIND: Readonly<Record<string, number>> = { refused: 1213, generator: 1213, dns: 1100, tls: 1300 };
 
 export function failureOf(exchange: Exchange): Failure {
-  const reason = exchange.reason();
-  if (reason === SWITCHED_PROTOCOLS.reason) return SWITCHED;
-  const { error, resetCode } = exchange;
-  const [, code, message = reason] = BY_REASON.find(([pattern]) => pattern.test(reason)) ?? [];
-  if (code !== undefined) return { code, message };
+  const { error, errorCode = "", resetCode } = exchange;
+  const known = BY_CODE.find(([pattern]) => pattern.test(errorCode));
+  if (known !== undefined) return known[1];
+  const message = exchange.reason();
   if (error === "timeout") return TIMED_OUT;
   if (resetCode !== undefined)
     return { code: HTTP2_STREAM + (resetCode > LAST_HTTP2_CODE ? 0 : resetCode + 1), message };

@@ -88,9 +88,9 @@ export class Transfer implements Caller, Staged {
   }
 
   /** Only a refusal cuts a script's iteration short. */
-  onCutShort(_endMs: number, _isRefused: boolean, reason = ""): void {
+  onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     const { vu } = this.request.sender;
-    vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(this.hop.target.url.origin, reason) });
+    vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(this.hop.target.url.origin, refusal!) });
   }
 
   #send(timeoutMs: number, nowMs: number): void {

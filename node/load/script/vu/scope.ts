@@ -2,6 +2,8 @@
 
 import { REFUSED_HOSTS } from "../../../metrics/series/series.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
+import type { Exchange } from "../../base/driver.ts";
+import { describeRefusal } from "../../base/guard.ts";
 import type { SessionContext } from "../../session/context.ts";
 import { NO_EVALUATION } from "../../session/evaluation.ts";
 import { StepFailures } from "../../session/failures.ts";
@@ -60,12 +62,10 @@ export class Scope {
   }
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
-  recordRefusal(origin: string, reason: string): string {
-    const host = new URL(origin).hostname.replace(/^\[(.*)\]$/, "$1");
+  recordRefusal(origin: string, refusal: Exchange): string {
+    const { host, text: rest } = describeRefusal(origin, refusal);
     this.context.arena.series.add(this.#untagged.with("host", host).slotOf(REFUSED_HOSTS, "counter"), 1);
-    const text = reason.includes("--allow-target")
-      ? `The script sends to ${host}, which is not allowed. If you may test that host, allow it with --allow-target ${host}`
-      : `The script sends to ${host}, which is refused: ${reason}`;
+    const text = `The script sends to ${rest}`;
     if (this.scenario !== null) this.script.logOnce("error", text);
     return text;
   }

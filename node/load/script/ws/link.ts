@@ -164,9 +164,9 @@ export class Link implements Caller, Adopter, Waiter {
   }
 
   /** Only a refusal by the allow-list cuts a script's iteration short. */
-  onCutShort(_endMs: number, _isRefused: boolean, reason = ""): void {
+  onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     this.isEnded = true;
-    this.#vu.halt({ kind: "refused", text: this.#vu.scope!.recordRefusal(this.#url!.origin, reason) });
+    this.#vu.halt({ kind: "refused", text: this.#vu.scope!.recordRefusal(this.#url!.origin, refusal!) });
   }
 
   onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void {

@@ -22,13 +22,18 @@ const FLAWS: Readonly<Record<ParseError, string>> = {
 };
 
 export const UNSOLICITED = errorDetail("protocol", "malformed response: data arrived before the request was sent");
-export const BEHIND_FAILED = errorDetail("reset", "connection closed after an earlier response in the pipeline");
-export const SWITCHED_PROTOCOLS = errorDetail("protocol", `malformed response: ${FLAWS["switching protocols"]}`);
+export const BEHIND_FAILED = errorDetail("reset", "connection closed after an earlier response in the pipeline", "EOF");
+const SWITCHED_PROTOCOLS = errorDetail(
+  "protocol",
+  `malformed response: ${FLAWS["switching protocols"]}`,
+  "SWITCHED_PROTOCOLS",
+);
 const HTTP_2_ONLY = errorDetail("protocol", "the target answered HTTP/1.1 with HTTP/2");
 
 /** `bytes` is the read in which the parser found the error. */
 export function malformed(error: ParseError, bytes: Buffer): ErrorDetail {
   // An HTTP/2 server begins with a SETTINGS frame, whose length is short and whose type is 4.
   if (error === "status line" && bytes[0] === 0 && bytes[1] === 0 && bytes[3] === 4) return HTTP_2_ONLY;
+  if (error === "switching protocols") return SWITCHED_PROTOCOLS;
   return errorDetail("protocol", `malformed response: ${FLAWS[error]}`);
 }
