@@ -9,8 +9,8 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { sameTime } from "../support/dilation.ts";
 import type { Host, Netns } from "../support/netns.ts";
+import { MAIN } from "../support/program.ts";
 
-const MAIN = new URL("../../node/main.ts", import.meta.url).pathname;
 const COMPILE_CACHE = new URL("../../node_modules/.cache/node/agent", import.meta.url).pathname;
 const MESH_PORT = 7400;
 export const API_PORT = 7480;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { DEFAULT_OPTIONS } from "../../examples/target/options.ts";
 import { startTarget } from "../../examples/target/target.ts";
-import { runCli } from "../cli/fake-io.ts";
+import { loadswarm } from "../support/cli.ts";
 
 const EXAMPLES = join(import.meta.dirname, "../../examples");
 
@@ -14,9 +14,9 @@ async function run(example, basePath, duration) {
   const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0 });
   try {
     const flags = ["--target", target.url + basePath, "--vus", "10", "--duration", duration, "--workers", "1"];
-    const { code, out, err } = await runCli(["run", join(EXAMPLES, example), ...flags, "--json", "-"]);
-    assert.notEqual(out, "", err);
-    return { code, summary: JSON.parse(out), stats: await (await fetch(`${target.url}/stats`)).json() };
+    const { code, stdout, stderr } = await loadswarm("run", join(EXAMPLES, example), ...flags, "--json", "-");
+    assert.notEqual(stdout, "", stderr);
+    return { code, summary: JSON.parse(stdout), stats: await (await fetch(`${target.url}/stats`)).json() };
   } finally {
     await target.close();
   }

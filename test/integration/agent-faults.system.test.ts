@@ -8,10 +8,9 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { startTarget } from "../load/support.ts";
+import { MAIN } from "../support/program.ts";
 
-const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
 /** This preloaded module makes the agent throw an uncaught exception on SIGUSR2. */
 const FAULTY = `data:text/javascript,process.on("SIGUSR2",()=>{throw new Error("boom")})`;
 

@@ -5,10 +5,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/nginx.ts";
+import { MAIN } from "../support/program.ts";
 
 const folder = temporaryFolder();
 let files = 0;
@@ -199,10 +199,9 @@ it("an agent with another swarm's key cannot join, and one with the right key ca
 
 it("keygen leaves no partial file when the disk is full, so that the next attempt succeeds", async () => {
   const file = join(folder, "full.key");
-  const [node, main] = [process.execPath, fileURLToPath(new URL("../../node/main.ts", import.meta.url))];
   // The file size limit is zero, and ignoring SIGXFSZ turns exceeding it into a write error.
   const script = `trap '' XFSZ; ulimit -f 0; exec "$0" "$1" keygen --out "$2"`;
-  const full = spawnSync("sh", ["-c", script, node, main, file], { encoding: "utf8" });
+  const full = spawnSync("sh", ["-c", script, process.execPath, MAIN, file], { encoding: "utf8" });
   assert.match(full.stderr, /cannot write .*full\.key: EFBIG/);
   assert.equal(full.status, 1);
   assert.ok(!existsSync(file));

@@ -13,10 +13,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
+import { MAIN } from "../support/program.ts";
 import { checkOutRelease, hasReleasedCommit, SECOND_RELEASE_COMMIT } from "../support/released-version.ts";
 
 const SECONDS = Number(process.env["STALL_SECONDS"] ?? 10);
-const MAIN = join(import.meta.dirname, "../../node/main.ts");
 const isCi = process.env["CI"] !== undefined;
 const upTo = (count) => Array.from({ length: count }, (_, i) => i);
 

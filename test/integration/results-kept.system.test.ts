@@ -8,16 +8,14 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { FailoverClient } from "../../node/cli/client/failover.ts";
 import { follower } from "../../node/cli/client/follow.ts";
 import { swarmSource } from "../../node/cli/client/swarm-source.ts";
 import { AgentProcesses, untilMembers, withoutSettings } from "../../node/cli/local/spawn-agents.ts";
 import { FakeIo, runCli } from "../cli/fake-io.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
+import { COMMAND, MAIN } from "../support/program.ts";
 
-const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
-const LOADSWARM = `"${process.execPath}" "${MAIN}"`;
 const env = withoutSettings(process.env);
 const folder = temporaryFolder();
 const at = (name: string) => join(folder, name);
@@ -80,7 +78,7 @@ describe("run", { concurrency: true }, () => {
   ] as const) {
     it(`writes its files although stdout is ${name}`, async () => {
       const outputs = `--json ${at(`${name}.json`)} --html ${at(`${name}.html`)}`;
-      const ran = await shell(`${LOADSWARM} run ${plan(name, "1s")} --workers 1 ${outputs} ${redirect}`);
+      const ran = await shell(`${COMMAND} run ${plan(name, "1s")} --workers 1 ${outputs} ${redirect}`);
       assert.ok(hitsOf(name) > 0);
       assert.equal(JSON.parse(read(`${name}.json`)).requests.total, hitsOf(name));
       assert.match(read(`${name}.html`), /<\/html>/);

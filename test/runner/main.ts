@@ -8,7 +8,9 @@ import { constants, setPriority } from "node:os";
 import { relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { ROOT } from "../conventions/repository.ts";
 import { PRIVATE_FOLDERS } from "../support/cli.ts";
+import { installedPackage } from "../support/installed-package.ts";
 import { groupOf, type Schedule, scheduleOf, testFiles } from "./files.ts";
 import { Results } from "./results.ts";
 
@@ -23,7 +25,8 @@ const REPORTER = fileURLToPath(new URL("reporter.ts", import.meta.url));
 const args = process.argv.slice(2);
 const suite = args.includes("--system") ? "system" : "quick";
 const options = args.filter((arg) => arg.startsWith("-") && arg !== "--system");
-const bySchedule = Object.groupBy(chosenFiles(args.filter((arg) => !arg.startsWith("-"))), (file) => scheduleOf(file));
+const chosen = chosenFiles(args.filter((arg) => !arg.startsWith("-")));
+const bySchedule = Object.groupBy(chosen, (file) => scheduleOf(file));
 
 // The compile cache saves each test process from stripping the types of the same modules again.
 const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve("node_modules/.cache/node") };
@@ -76,7 +79,9 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.exit(128 + constants.signals[signal]);
   });
 
-console.log(`Running ${Object.values(bySchedule).flat().length} test files. Each dot is one that has passed.`);
+// The tests would each install the package if they started before it is there.
+if (chosen.some((file) => file.endsWith(".system.test.ts")) && resolve(".") === resolve(ROOT)) await installedPackage();
+console.log(`Running ${chosen.length} test files. Each dot is one that has passed.`);
 await Promise.all([run("background"), run("alone").then(() => run("shared"))]);
 results.print();
 process.exitCode = results.hasFailed ? 1 : 0;

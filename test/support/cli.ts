@@ -5,9 +5,10 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { MAIN } from "./program.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const MAIN = join(ROOT, "node/main.ts");
+const NODE_COMPILE_CACHE = join(ROOT, "node_modules/.cache/node");
 
 /** Tests neither store runs in the developer's history nor read the hosts that the developer has allowed. */
 export const PRIVATE_FOLDERS = {
@@ -22,11 +23,17 @@ export interface Finished {
   readonly stderr: string;
 }
 
-/** Runs the equivalent of `npm run -s loadswarm -- ARGS` in the repository's root. */
+/** Runs `loadswarm ARGS` in the repository's root. */
 export function loadswarm(...args: string[]): Promise<Finished> {
   return finished(
     spawn(process.execPath, [MAIN, ...args], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }),
   );
+}
+
+/** Runs the program with no other variables than these and those that keep tests apart. */
+export function loadswarmWith(env: NodeJS.ProcessEnv, ...args: string[]): Promise<Finished> {
+  const options = { cwd: ROOT, env: { ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE, ...env } };
+  return finished(spawn(process.execPath, [MAIN, ...args], { ...options, stdio: ["ignore", "pipe", "pipe"] }));
 }
 
 /** Runs a shell command in the repository's root. */
@@ -40,7 +47,7 @@ export function temporaryFolder(): string {
 
 function environment(): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !name.startsWith("LOADSWARM_"));
-  return { ...Object.fromEntries(own), ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node") };
+  return { ...Object.fromEntries(own), ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE };
 }
 
 function finished(child: ReturnType<typeof spawn>): Promise<Finished> {

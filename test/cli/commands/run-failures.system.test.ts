@@ -10,6 +10,7 @@ import { after, before, it } from "node:test";
 import { CERTIFICATE, KEY } from "../../load/certificate.ts";
 import { Receiver } from "../../metrics/remote-write/receiver.ts";
 import { loadswarm, shell, temporaryFolder } from "../../support/cli.ts";
+import { COMMAND } from "../../support/program.ts";
 import { unwrapped } from "../../support/unwrapped.ts";
 
 const folder = temporaryFolder();
@@ -51,7 +52,7 @@ it("an untrusted certificate is named, and following the hint makes the request 
   for (const output of readable) assert.match(output, /self-signed certificate[^]*NODE_EXTRA_CA_CERTS=FILE/);
   assert.equal(seen.get("/secure"), undefined);
   writeFileSync(join(folder, "ca.pem"), CERTIFICATE);
-  const trusted = await shell(`NODE_EXTRA_CA_CERTS=${folder}/ca.pem ${process.execPath} node/main.ts run ${plan}`);
+  const trusted = await shell(`NODE_EXTRA_CA_CERTS=${folder}/ca.pem ${COMMAND} run ${plan}`);
   assert.doesNotMatch(trusted.stdout, /FAILURES/);
   assert.equal(seen.get("/secure"), 1);
 });

@@ -6,6 +6,7 @@ import { it } from "node:test";
 import { scriptFile } from "../../load/sandbox/support.ts";
 import { startTarget } from "../../load/support.ts";
 import { shell } from "../../support/cli.ts";
+import { COMMAND } from "../../support/program.ts";
 
 function isSigned({ url, headers }, body) {
   const pattern =
@@ -34,7 +35,7 @@ for (const command of ["k6 run", "run --agents 2"]) {
     ];
     const env = `AWS_REGION=us-east-1 AWS_SESSION_TOKEN=other ${ofK6.map((each) => `K6_PROMETHEUS_RW_${each}`).join(" ")}`;
     const script = scriptFile("export default function () {}");
-    const { code, stderr } = await shell(`${env} node node/main.ts ${command} -o experimental-prometheus-rw ${script}`);
+    const { code, stderr } = await shell(`${env} ${COMMAND} ${command} -o experimental-prometheus-rw ${script}`);
     assert.deepEqual([code, [...new Set(pushes)]], [0, [true]], stderr);
     assert.doesNotMatch(stderr, /has no effect/);
   });

@@ -10,10 +10,9 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { MAIN } from "../../support/program.ts";
 
-const MAIN = fileURLToPath(new URL("../../../node/main.ts", import.meta.url));
 const folder = temporaryFolder();
 const DATA = randomBytes(3_000_000);
 const sha256 = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");

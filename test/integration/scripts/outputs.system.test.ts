@@ -9,6 +9,7 @@ import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agen
 import { startTarget } from "../../load/support.ts";
 import { Collector } from "../../metrics/otlp/collector.ts";
 import { loadswarm, PRIVATE_FOLDERS, shell, temporaryFolder } from "../../support/cli.ts";
+import { COMMAND } from "../../support/program.ts";
 import { Prometheus, prometheusMissing } from "../../support/prometheus.ts";
 import { until } from "../../support/until.ts";
 
@@ -70,7 +71,7 @@ describe("k6's outputs", { skip }, () => {
       K6_OTEL_EXPORTER_PROTOCOL=http/protobuf K6_OTEL_HTTP_EXPORTER_INSECURE=true K6_OTEL_HTTP_EXPORTER_ENDPOINT=${new URL(collector.url).host}`;
     const outputs = `-o json=${folder}/a.json.gz -o csv=${folder}/a.csv -o json=/dev/full -o influxdb=${influx.url}/k6
       -o opentelemetry -o experimental-prometheus-rw`;
-    const line = `${env} node node/main.ts k6 run -u 4 -i 40 --tag testid=one -e BASE=${target.url} ${outputs} ${script}`;
+    const line = `${env} ${COMMAND} k6 run -u 4 -i 40 --tag testid=one -e BASE=${target.url} ${outputs} ${script}`;
     const { code, stdout, stderr } = await shell(line.replaceAll("\n", " "));
     assert.deepEqual([code, target.seen.length], [1, 82], stderr);
     assert.match(stdout, /http_reqs.*82[^]*FAILED: cannot write \/dev\/full: its disk is full/);
@@ -105,7 +106,7 @@ describe("k6's outputs", { skip }, () => {
 
   it("leave the series of `run -o experimental-prometheus-rw` as they were released", async () => {
     await using target = await startShop();
-    const command = `node node/main.ts run --tag testid=old -e BASE=${target.url} -o experimental-prometheus-rw ${script}`;
+    const command = `${COMMAND} run --tag testid=old -e BASE=${target.url} -o experimental-prometheus-rw ${script}`;
     const { code, stderr } = await shell(`K6_PROMETHEUS_RW_SERVER_URL=${prometheus.url}/api/v1/write ${command}`);
     assert.equal(code, 0, stderr);
     assert.equal(await prometheus.number('sum(max_over_time(loadswarm_requests_total{tag_testid="old"}[5m]))'), 4);

@@ -8,10 +8,10 @@ import { createServer } from "node:https";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { MAIN } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { CERTIFICATE, KEY } from "../certificate.ts";
 
-const PROGRAM = join(import.meta.dirname, "../../../node/loadswarm.sh");
 const folder = temporaryFolder();
 after(() => rmSync(folder, { recursive: true }));
 
@@ -54,7 +54,7 @@ test("no summary, response of the API, stored run, log or transcript has a key",
   mkdirSync(state);
   const flags =
     "agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --log-level trace --json --history-runs 9 --state-dir";
-  const agent = spawn(PROGRAM, [...flags.split(" "), state]);
+  const agent = spawn(process.execPath, [MAIN, ...flags.split(" "), state]);
   t.after(() => agent.kill("SIGKILL"));
   const outputs = { log: "" };
   for (const stream of [agent.stdout, agent.stderr]) stream.on("data", (bytes) => (outputs.log += bytes));

@@ -12,9 +12,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { brotliDecompressSync, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
+import { MAIN } from "../../support/program.ts";
 
 const DECODERS = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSync, zstd: zstdDecompressSync };
-const PROGRAM = join(import.meta.dirname, "../../../node/loadswarm.sh");
 
 for (const [version, { createServer }] of [
   [1.1, http],
@@ -48,7 +48,13 @@ for (const [version, { createServer }] of [
     const file = join(folder.path, "plan.json");
     writeFileSync(file, JSON.stringify({ name: "bodies", target, scenarios: { scenario } }));
     writeFileSync(join(folder.path, "hook"), "the-signing-key");
-    const { stdout, stderr } = await promisify(execFile)(PROGRAM, ["run", file, "--secrets-dir", folder.path]);
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [
+      MAIN,
+      "run",
+      file,
+      "--secrets-dir",
+      folder.path,
+    ]);
 
     assert.doesNotMatch(stdout + stderr, /the-signing-key/);
     assert.equal(seen.get("/blob").body.length, 5_000_000);

@@ -13,9 +13,9 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { masked } from "../../../node/agent/history/masking.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { MAIN } from "../../support/program.ts";
 
-const PROGRAM = join(import.meta.dirname, "../../../node/loadswarm.sh");
-const loadswarm = (...args) => promisify(execFile)(PROGRAM, args);
+const loadswarm = (...args) => promisify(execFile)(process.execPath, [MAIN, ...args]);
 const hash = (algorithm, data) => createHash(algorithm).update(data).digest("hex");
 
 // These are the credentials and the signature of "post-x-www-form-urlencoded" in Amazon's published test suite.

@@ -9,9 +9,9 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
+import { MAIN } from "../../../support/program.ts";
 import { runCli } from "../../fake-io.ts";
 
-const MAIN = join(import.meta.dirname, "../../../../node/main.ts");
 const root = mkdtempSync(join(tmpdir(), "loadswarm-artillery-"));
 after(() => rmSync(root, { recursive: true }));
 

@@ -7,14 +7,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { dirname, join } from "node:path";
 import { after, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { CERTIFICATE, EXPIRED_CERTIFICATE, KEY } from "../../../load/certificate.ts";
 import { scriptFile } from "../../../load/sandbox/support.ts";
 import { startTarget } from "../../../load/support.ts";
 import { shell } from "../../../support/cli.ts";
+import { MAIN } from "../../../support/program.ts";
 import { until } from "../../../support/until.ts";
-
-const MAIN = fileURLToPath(new URL("../../../../node/main.ts", import.meta.url));
 
 const received = [];
 const target = await startTarget(({ url, socket }, response) => {

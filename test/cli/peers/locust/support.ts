@@ -7,8 +7,8 @@ import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../../../support/cli.ts";
+import { MAIN } from "../../../support/program.ts";
 
-const MAIN = fileURLToPath(new URL("../../../../node/main.ts", import.meta.url));
 const CACHE = fileURLToPath(new URL("../../../../node_modules/.cache/node", import.meta.url));
 
 export function folderWith(files: Record<string, string>): string {

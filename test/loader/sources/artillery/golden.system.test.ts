@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { FakeIo, runCli } from "../../../cli/fake-io.ts";
+import { loadswarmWith } from "../../../support/cli.ts";
 import { CASES, RESULTS, observe } from "./golden/cases.ts";
 
 const { results } = JSON.parse(readFileSync(RESULTS, "utf8"));
@@ -33,8 +33,8 @@ describe("an Artillery file does what it does under Artillery", { concurrency: 3
     it(name, async () => {
       let printed = "";
       const observed = await observe(name, async (args, env) => {
-        const { code, err } = await runCli(["artillery", ...args, ...AS_SCRIPT, "--workers", "1"], new FakeIo(env));
-        printed = err;
+        const { code, stderr } = await loadswarmWith(env, "artillery", ...args, ...AS_SCRIPT, "--workers", "1");
+        printed = stderr;
         return code;
       }).catch((error) => assert.fail(`${error.message}\n${printed}`));
       const isExact = name.startsWith("processors/");
