@@ -16,7 +16,7 @@ import { warn as warnAtOnce } from "../warnings.ts";
 import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
 import { SampleReader } from "./reader.ts";
 
-const MODULES: Record<
+export const MODULES: Record<
   NamedOutput["name"],
   () => Promise<{ planOutput(argument: string, context: OutputContext): PlannedOutput }>
 > = {

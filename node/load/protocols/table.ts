@@ -21,7 +21,7 @@ const HTTP: Row<"http"> = {
   warmUp: (step, stub) => ({ ...step, url: stubUrlOf(step, stub) }),
 };
 
-const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
+export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   http: () => HTTP,
   grpc: () => (require("./grpc/row.ts") as typeof import("./grpc/row.ts")).ROW,
   socket: () => (require("./socket/row.ts") as typeof import("./socket/row.ts")).ROW,

@@ -1,14 +1,15 @@
 // Runs the cases of every protocol, concurrently, on swarms of three agents. CASES=mqtt,socket selects some of them.
 // Schedule: alone, because it needs both cores.
 
+import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { after, before, describe } from "node:test";
+import { after, before, describe, it } from "node:test";
+import { ROWS } from "../../../node/load/protocols/table.ts";
 import { Swarm } from "./swarm.ts";
 
 const chosen = process.env["CASES"]?.split(",");
-const names = readdirSync(new URL("cases", import.meta.url))
-  .map((file) => file.replace(/\.ts$/, ""))
-  .filter((name) => chosen?.includes(name) ?? true);
+const protocols = readdirSync(new URL("cases", import.meta.url)).map((file) => file.replace(/\.ts$/, ""));
+const names = protocols.filter((name) => chosen?.includes(name) ?? true);
 const cases = await Promise.all(names.map(async (name) => [name, (await import(`./cases/${name}.ts`)).default]));
 
 // Each swarm and each server has a listener that ends it when this process exits.
@@ -16,6 +17,10 @@ process.setMaxListeners(50);
 
 // On two cores, more servers and clients that start together would starve the agents until their leases lapse.
 const CONCURRENT_PROTOCOLS = 4;
+
+it("every protocol has cases here, except for HTTP, which most other system tests use", () => {
+  assert.deepEqual([...protocols, "http"].sort(), Object.keys(ROWS).sort());
+});
 
 describe("protocols on three agents", { concurrency: CONCURRENT_PROTOCOLS }, () => {
   // Late arrivals make agents change their weights, and fixed iterations that start while a share is between two owners

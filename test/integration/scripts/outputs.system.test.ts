@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { MODULES } from "../../../node/cli/samples/follow-samples.ts";
 import { startTarget } from "../../load/support.ts";
 import { Collector } from "../../metrics/otlp/collector.ts";
 import { loadswarm, PRIVATE_FOLDERS, shell, temporaryFolder } from "../../support/cli.ts";
@@ -71,6 +72,11 @@ describe("k6's outputs", { skip }, () => {
       K6_OTEL_EXPORTER_PROTOCOL=http/protobuf K6_OTEL_HTTP_EXPORTER_INSECURE=true K6_OTEL_HTTP_EXPORTER_ENDPOINT=${new URL(collector.url).host}`;
     const outputs = `-o json=${folder}/a.json.gz -o csv=${folder}/a.csv -o json=/dev/full -o influxdb=${influx.url}/k6
       -o opentelemetry -o experimental-prometheus-rw`;
+    assert.deepEqual(
+      new Set(outputs.match(/(?<=-o )[\w-]+/g)),
+      new Set(Object.keys(MODULES)),
+      "an output is not tried",
+    );
     const line = `${env} ${COMMAND} k6 run -u 4 -i 40 --tag testid=one -e BASE=${target.url} ${outputs} ${script}`;
     const { code, stdout, stderr } = await shell(line.replaceAll("\n", " "));
     assert.deepEqual([code, target.seen.length], [1, 82], stderr);

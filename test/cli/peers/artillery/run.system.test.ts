@@ -9,8 +9,8 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
+import { loadswarm } from "../../../support/cli.ts";
 import { MAIN } from "../../../support/program.ts";
-import { runCli } from "../../fake-io.ts";
 
 const root = mkdtempSync(join(tmpdir(), "loadswarm-artillery-"));
 after(() => rmSync(root, { recursive: true }));
@@ -28,7 +28,7 @@ async function prepare(files, scenarios, config = {}) {
     writeFileSync(join(folder, name), text);
   }
   const [file, output] = [join(folder, "test.json"), join(folder, "report.json")];
-  const run = (...flags) => runCli(["artillery", "run", file, "-o", output, ...flags]);
+  const run = (...flags) => loadswarm("artillery", "run", file, "-o", output, ...flags);
   return { file, target, urls, run, report: () => JSON.parse(readFileSync(output, "utf8")) };
 }
 
@@ -52,11 +52,11 @@ describe("a processor", { concurrency: 2 }, () => {
       names.map((name) => calling(name, `/${name}`)),
       { phases },
     );
-    const { code: exitCode, out } = await test.run("--workers", "1");
+    const { code: exitCode, stdout } = await test.run("--workers", "1");
     const failed = test.report().aggregate.counters["vusers.failed"];
     assert.deepEqual([exitCode, test.urls, failed], [11, ["/fine"], names.length - 1]);
     for (const [i, name] of names.entries())
-      if (i > 0) assert.match(out, new RegExp(`^ +${name}\\n +✗[^✗]*?hooks\\.js:${i + 1}:`, "m"));
+      if (i > 0) assert.match(stdout, new RegExp(`^ +${name}\\n +✗[^✗]*?hooks\\.js:${i + 1}:`, "m"));
   });
 
   it("formats dates and numbers by their locale, which a script of k6 cannot", async () => {
@@ -77,11 +77,11 @@ describe("a processor", { concurrency: 2 }, () => {
     const test = await prepare({ "hooks.js": "exports.sigm = () => {};" }, scenarios, {
       phases: [{ duration: 1, arrivalCount: 1 }],
     });
-    const { code, err } = await test.run("--workers", "1");
+    const { code, stderr } = await test.run("--workers", "1");
     const { counters } = test.report().aggregate;
-    assert.deepEqual([code, test.urls], [0, ["/round", "/round"]], err);
+    assert.deepEqual([code, test.urls], [0, ["/round", "/round"]], stderr);
     assert.deepEqual([counters['errors.Undefined function "sign"'], counters["vusers.completed"]], [1, 1]);
-    assert.match(err, /test\.json:\d+:\d+ .*hooks\.js exports no function sign.*sigm/);
+    assert.match(stderr, /test\.json:\d+:\d+ .*hooks\.js exports no function sign.*sigm/);
   });
 
   it("is refused before any load if it or a module is missing", async () => {
@@ -93,9 +93,9 @@ describe("a processor", { concurrency: 2 }, () => {
       [{ "hooks.js": '\nthrow new Error("no key");' }, /failed while it was loaded: Error: no key[^]*hooks\.js:2:/],
     ]) {
       const test = await prepare(files, [calling("sign")]);
-      const { code, err } = await test.run();
-      assert.deepEqual([code, test.urls], [1, []], err);
-      assert.match(err, expected);
+      const { code, stderr } = await test.run();
+      assert.deepEqual([code, test.urls], [1, []], stderr);
+      assert.match(stderr, expected);
     }
   });
 
@@ -119,10 +119,10 @@ describe("a processor", { concurrency: 2 }, () => {
     const payload = { path: "rows.csv", fields: ["n"], order: "sequence" };
     const phases = [{ duration: 3, arrivalCount: 12 }];
     const test = await prepare(files, [calling("make", "/{{ path }}")], { processor: "./hooks.ts", payload, phases });
-    const { code, err } = await test.run("--agents", "3");
+    const { code, stderr } = await test.run("--agents", "3");
     const expected = Array.from({ length: 12 }, (_, n) => `/row/${2 * n}/${n % 2 === 0 ? "even" : "odd"}`);
-    assert.deepEqual([code, test.urls.toSorted()], [0, expected.toSorted()], err);
-    assert.match(err, /the package numbers imports Node's module os/);
+    assert.deepEqual([code, test.urls.toSorted()], [0, expected.toSorted()], stderr);
+    assert.match(stderr, /the package numbers imports Node's module os/);
     const { aggregate, intermediate } = test.report();
     const inPeriods = intermediate.reduce((sum, { counters }) => sum + (counters["rows.sum"] ?? 0), 0);
     assert.deepEqual([aggregate.counters["rows.sum"], inPeriods], [66, 66]);
@@ -131,9 +131,9 @@ describe("a processor", { concurrency: 2 }, () => {
   it("cannot fetch from a host that the allow-list refuses", async () => {
     const code = 'exports.get = async ({ vars }) => void (await fetch(vars.target + "/fetched"));';
     const test = await prepare({ "hooks.js": code }, [calling("get")]);
-    const { code: exitCode, out, err } = await test.run("--allow-target", "127.0.0.2", "--workers", "1");
+    const { code: exitCode, stdout, stderr } = await test.run("--allow-target", "127.0.0.2", "--workers", "1");
     assert.deepEqual([exitCode, test.urls], [111, []]);
-    assert.match(out + err, /--allow-target 127\.0\.0\.1/);
+    assert.match(stdout + stderr, /--allow-target 127\.0\.0\.1/);
   });
 });
 
@@ -147,9 +147,9 @@ describe("a swarm", () => {
     const { api } = JSON.parse(String((await once(agent.stdout, "data"))[0]));
     const refused = await test.run("--to", api);
     assert.deepEqual([refused.code, test.urls], [1, []]);
-    assert.match(refused.out + refused.err, /--allow-scripts/);
-    const quick = await runCli(["artillery", "quick", "-c", "2", "-n", "3", `${test.target}/a?b`, "--to", api]);
-    assert.deepEqual([quick.code, test.urls], [0, Array(6).fill("/a?b")], quick.err);
-    assert.match(quick.out, /http\.codes\.200: \.+ 6\n/);
+    assert.match(refused.stdout + refused.stderr, /--allow-scripts/);
+    const quick = await loadswarm("artillery", "quick", "-c", "2", "-n", "3", `${test.target}/a?b`, "--to", api);
+    assert.deepEqual([quick.code, test.urls], [0, Array(6).fill("/a?b")], quick.stderr);
+    assert.match(quick.stdout, /http\.codes\.200: \.+ 6\n/);
   });
 });
