@@ -7,7 +7,8 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess } from "../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 /** The rate of the test load, in arrivals per second. */

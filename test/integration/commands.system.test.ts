@@ -7,8 +7,9 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { parseOptions } from "../../examples/target/options.ts";
 import { startTarget } from "../../examples/target/target.ts";
-import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
 
 describe("a threshold that fails", () => {

@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "yaml";
-import { AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { FakeIo, runCli } from "../cli/fake-io.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { HOSTILE, RAW_CONTROL, SHOWN } from "../support/controls.ts";
 

@@ -6,7 +6,8 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { it } from "node:test";
-import { AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
 it("three agents give identical failures, with the target's counts and one of its bodies", async (t) => {

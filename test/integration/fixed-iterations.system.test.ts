@@ -7,8 +7,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
 const folder = temporaryFolder();

@@ -5,8 +5,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
 import { StallDetector } from "../support/stall-detector.ts";
 

@@ -7,10 +7,11 @@ import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DASHBOARDS } from "../../dashboards/main.ts";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { annotationsOf, OF_FEATURES, queriesOf, resolve } from "../dashboards/queries.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 

@@ -7,7 +7,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
 /** Starts a target and three agents, the first of which is to survive. `received` counts the requests by path. */

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import { RAMP_IN } from "../../node/core/limits.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 
 const RATE = 2 * RAMP_IN.fromPerSecond;

@@ -11,8 +11,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { FailoverClient } from "../../node/cli/client/failover.ts";
 import { follower } from "../../node/cli/client/follow.ts";
 import { swarmSource } from "../../node/cli/client/swarm-source.ts";
-import { AgentProcesses, untilMembers, withoutSettings } from "../../node/cli/local/spawn-agents.ts";
+import { untilMembers, withoutSettings } from "../../node/cli/local/spawn-agents.ts";
 import { FakeIo, runCli } from "../cli/fake-io.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
 import { COMMAND, MAIN } from "../support/program.ts";
 

@@ -7,11 +7,12 @@ import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DASHBOARDS } from "../../dashboards/main.ts";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { CLASSIC_BOUNDS } from "../../node/metrics/histograms/classic.ts";
 import { OF_FEATURES, parse, queriesOf, resolve } from "../dashboards/queries.ts";
+import { AgentProcesses } from "../support/agents.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
 
 const RATE = 100;

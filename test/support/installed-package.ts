@@ -56,7 +56,7 @@ function install(prefix: string): void {
   execFileSync("tar", ["-xzf", tarball, "-C", root, "--strip-components=1"]);
   rmSync(tarball);
   // The lock file also lists the optional packages of other platforms.
-  for (const [path, { dev }] of Object.entries(JSON.parse(read("package-lock.json")).packages))
+  for (const [path, { dev }] of Object.entries<{ dev?: true }>(JSON.parse(read("package-lock.json")).packages))
     if (path !== "" && !dev && existsSync(join(ROOT, path))) copyPackage(join(ROOT, path), join(root, path));
 }
 

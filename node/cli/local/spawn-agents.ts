@@ -91,13 +91,16 @@ async function end(child: ChildProcess): Promise<void> {
 
 /** Owns the child agents of one command and ensures that none of them outlives the command. */
 export class AgentProcesses {
+  readonly #main: string;
   readonly #children = new Set<ChildProcess>();
   #isEnding = false;
   readonly #killAll = (): void => {
     for (const child of this.#children) child.kill("SIGKILL");
   };
 
-  constructor() {
+  /** `main` is the file that starts the agents' program, which by default is this one. */
+  constructor(main: string = MAIN) {
+    this.#main = main;
     process.once("exit", this.#killAll);
   }
 
@@ -112,7 +115,7 @@ export class AgentProcesses {
     // The child gets its own process group, so that Ctrl-C reaches only the parent, which then stops its children
     // cleanly. The IPC channel carries no data. It closes when the parent dies for any reason, and the child then
     // leaves.
-    const child = spawn(process.execPath, [MAIN, ...args], {
+    const child = spawn(process.execPath, [this.#main, ...args], {
       env: { ...MALLOC, ...env, ...agentCompileCache(env["NODE_COMPILE_CACHE"]) },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       detached: true,

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { AgentProcesses, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
 import { LIMITED_PER_SECOND, Nginx, nginxMissing } from "../../support/nginx.ts";
 

@@ -10,7 +10,8 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "csv-parse/sync";
 import type { Page } from "playwright-core";
-import { AgentProcesses, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 import { startBrowser, violationsOn, WITHOUT_CHROMIUM } from "../../support/browser.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
 

@@ -7,8 +7,9 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses, untilMembers, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { untilMembers, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
 import { runCli } from "../../cli/fake-io.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 
 const TOKEN = "s3cr3t-of-the-plan";

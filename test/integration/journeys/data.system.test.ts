@@ -8,7 +8,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
 
 const folder = temporaryFolder();

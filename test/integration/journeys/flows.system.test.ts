@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { startRecorder } from "../../load/flow/support.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
 
 const AGENTS = ["one", "two", "three"];

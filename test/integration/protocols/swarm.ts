@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
+import { AgentProcesses } from "../../support/agents.ts";
 
 export class Swarm {
   readonly #processes = new AgentProcesses();
