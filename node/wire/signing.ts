@@ -30,11 +30,6 @@ export function signMember(record: MemberRecord, key: Ed25519PrivateKey): Uint8A
   return key.sign(Buffer.from(payloadOf(record, record.state === "left"))) as Uint8Array;
 }
 
-/** Returns true if the member named by the record's id has signed the record, either as alive or as leaving. */
-export function verifyMember(record: MemberRecord, signature: Uint8Array): boolean {
-  return signedPayload(record, signature) !== null;
-}
-
 /**
  * Signs this agent's record, verifies each other record once, and caches the signatures so that they can be forwarded.
  */

@@ -6,7 +6,7 @@ import { generateKeyPair } from "@libp2p/crypto/keys";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
 import type { MemberRecord } from "../../node/core/records.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
-import { type Authority, SIGNATURE_BYTES, SignedMembers, signMember, verifyMember } from "../../node/wire/signing.ts";
+import { type Authority, SIGNATURE_BYTES, SignedMembers, signMember } from "../../node/wire/signing.ts";
 import { Random } from "../support/random.ts";
 import { ALIVE, LOST } from "./frames.ts";
 import { mutated } from "./mutations.ts";
@@ -22,6 +22,8 @@ const a = await agent();
 const b = await agent();
 const c = await agent();
 
+/** Verifies without a cache, as an agent does that has never seen the member. */
+const verifyMember = (record, signature) => new SignedMembers(c.id, c.key).verify(record, signature);
 const sent = (record: MemberRecord, by: Authority | null) => encodeFrame({ members: [record] }, by);
 const taken = (bytes: Uint8Array, by: Authority) => decodeFrame(bytes, by).members ?? [];
 const lost = (record: MemberRecord): MemberRecord => ({ ...record, state: "lost", untilMs: LOST.untilMs });

@@ -115,12 +115,10 @@ export class RunSupport {
     this.#files.close();
   }
 
-  /** Returns the other members that can keep a copy of a file. The first release has no store. */
+  /** Returns the other members that can keep a copy of a file. */
   #keepers(): MemberRecord[] {
     const { machine } = this.#options.shell;
-    const others = machine
-      .memberShares()
-      .filter(({ member: { id } }) => id !== machine.self && machine.levelOf(id) > 0);
+    const others = machine.memberShares().filter(({ member: { id } }) => id !== machine.self);
     // Each member that does not respond costs a timeout for each file.
     const state = others.some((one) => one.state === "alive") ? "alive" : "unreachable";
     return others.filter((one) => one.state === state).map(({ member }) => member);

@@ -13,8 +13,6 @@ const POLL_MS_PER_AGENT = 10;
 const TICK_MS = 1000;
 /** After the run, or when it has left the swarm, an agent is given up after this many failures in a row. */
 const MAX_FAILURES = 3;
-/** Agents below this protocol level take no part in a run with samples. */
-const MIN_LEVEL = 2;
 
 export class SampleReader {
   readonly #source: SampleSource;
@@ -74,8 +72,7 @@ export class SampleReader {
     this.#listing = null;
     if (members === null) return;
     this.#members = new Set(members.map(({ id }) => id));
-    for (const { id, name, protocolLevel = 0 } of members)
-      if (protocolLevel >= MIN_LEVEL && !this.#reading.has(id)) this.#reading.set(id, this.#follow(id, name || id));
+    for (const { id, name } of members) if (!this.#reading.has(id)) this.#reading.set(id, this.#follow(id, name || id));
   }
 
   async #follow(id: string, name: string): Promise<void> {

@@ -6,11 +6,7 @@ import { vusNow } from "../../plan/schedule/vu-time.ts";
 import type { Members } from "../membership/members.ts";
 import type { RunRecord } from "../records.ts";
 import type { SeriesPoint, Summary } from "../summary-type.ts";
-import { levelOf } from "../view/levels.ts";
 import { sum } from "./sums.ts";
-
-/** Agents below this protocol level do not report single seconds of a long run, which would then lack their load. */
-const RECENT_LEVEL = 2;
 
 export interface LiveInput {
   readonly run: RunRecord;
@@ -27,7 +23,7 @@ export interface LiveInput {
 export function liveOf(input: LiveInput): Pick<Summary, "current" | "recent"> {
   const { run, members, series, widthMs, reportedMs, nowMs } = input;
   const working = members.during(nowMs - 1, nowMs).filter(({ state }) => state === "alive");
-  const hasSeconds = widthMs > 1000 && working.every((member) => levelOf(member) >= RECENT_LEVEL);
+  const hasSeconds = widthMs > 1000;
   const recent = hasSeconds ? recentOf(input, working.length) : [];
   const last = hasSeconds ? recent.at(-1) : series[Math.min(series.length, Math.floor(reportedMs / widthMs)) - 1];
   if (last === undefined || run.control.startAtMs === null) return {};

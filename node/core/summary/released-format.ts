@@ -1,5 +1,5 @@
-// Reads the positional results of the first release, which have one entry for each step and check of the plan. This is
-// the only file of the summary that knows positions.
+// Reads positional results, which have one entry for each step and check of the plan. Agents of the previous release
+// report simple plans in this form. This is the only file of the summary that knows positions.
 
 import { ERROR_KINDS, type StepTotals, type Totals } from "../../metrics/results.ts";
 import { CHECKS, REQUESTS, type Series } from "../../metrics/series/series.ts";

@@ -9,7 +9,7 @@ import type { MemberId, RunSpec } from "../records.ts";
 import { emptyBitset, insert } from "./bitset.ts";
 import type { AgreedView } from "./view.ts";
 
-/** This is the level of this release. Release 0.1.0 has level 0, and 0.2.0 has level 1. */
+/** This is the level of this release. It rises with the first feature in node/plan/required-level.ts that needs more. */
 export const PROTOCOL_LEVEL = 2;
 
 /**

@@ -34,7 +34,7 @@ export function readSamplePage(value: unknown): SamplePage {
 }
 
 export interface SampleSource {
-  members(): Promise<readonly { readonly id: string; readonly name: string; readonly protocolLevel?: number }[]>;
+  members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
   /** `isOver` tells the agent that the run has ended, so that it does not wait for the command when it leaves. */
   read(member: string, after: number, isOver: boolean): Promise<SamplePage>;
 }

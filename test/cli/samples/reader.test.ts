@@ -23,7 +23,7 @@ function bufferWith(count, maxBytes) {
 async function readAll(reads) {
   const [values, warnings] = [[], []];
   const source = {
-    members: async () => Object.keys(reads).map((id) => ({ id, name: id, protocolLevel: id === "old" ? 1 : 2 })),
+    members: async () => Object.keys(reads).map((id) => ({ id, name: id })),
     read: async (id, after) => ({ isLast: false, ...reads[id](after) }),
   };
   const output = { add: ({ metric }, _, value) => metric === "orders" && values.push(value), flush() {} };
@@ -39,7 +39,7 @@ it("delivers each sample once and in order, although responses get lost", async 
     if (++calls % 3 === 0) throw new Error("lost");
     return page;
   };
-  const { values, warnings } = await readAll({ a: lossy, old: () => assert.fail() });
+  const { values, warnings } = await readAll({ a: lossy });
   assert.deepEqual([values.length, values.every((value, i) => value === i), warnings], [100_000, true, []]);
 });
 

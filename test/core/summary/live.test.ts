@@ -4,10 +4,8 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Reports } from "../../../node/core/results/reports.ts";
 import { summarise } from "../../../node/core/summary/summary.ts";
-import { firstIncarnation } from "../../../node/core/view/levels.ts";
 import { member, membersOf, NOW, plan, point, runOf, snapshot, totals } from "../support.ts";
 
-const today = (id, more) => member(id, { incarnation: firstIncarnation(2), ...more });
 const seconds = (from, to, started) =>
   Array.from({ length: to - from }, (_, i) => ({ ...point(from + i, started), agents: 1 }));
 const report = (id, recent, sequence = 1) => snapshot(id, sequence, { done: false, totals: totals({ recent }) });
@@ -15,19 +13,17 @@ const report = (id, recent, sequence = 1) => snapshot(id, sequence, { done: fals
 it("a long run shows the last second on which every agent has reported, and the seconds before it", () => {
   const run = runOf(plan(10, 4 * 3600), NOW);
   const reports = [report("a", seconds(81, 201, 6)), report("b", seconds(80, 200, 4))];
-  const { current, recent } = summarise(run, membersOf(today("a"), today("b")), reports, NOW + 201_200);
+  const { current, recent } = summarise(run, membersOf(member("a"), member("b")), reports, NOW + 201_200);
   assert.deepEqual([current.t, current.started, current.target, current.agents], [199, 10, 10, 2]);
   assert.deepEqual(
     [recent[0].t, recent.length, new Set(recent.map(({ started }) => started))],
     [81, 119, new Set([10])],
   );
-  // An older agent reports no single seconds, so their sum would be too low.
-  assert.equal(summarise(run, membersOf(today("a"), member("b")), reports, NOW + 201_200).recent, undefined);
 });
 
 it("an agent that has left is not counted as working, and as lost only if its last report never comes", () => {
   const run = runOf(plan(10, 300), NOW);
-  const members = membersOf(today("a"), today("b", { state: "left", untilMs: NOW + 5000 }));
+  const members = membersOf(member("a"), member("b", { state: "left", untilMs: NOW + 5000 }));
   const reports = ["a", "b"].map((id) => snapshot(id, 1, { done: false, points: seconds(0, 6, 5) }));
   const { agents, current } = summarise(run, members, reports, NOW + 6000);
   assert.deepEqual([agents.lost, current.agents, current.started], [0, 1, 10]);
