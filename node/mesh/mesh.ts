@@ -22,6 +22,7 @@ import { LargeFrames } from "./large-frames.ts";
 import { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Network, NetworkCounters, NetworkEvents, Reachable } from "./network.ts";
+import { OldPeers } from "./old-peers.ts";
 import { PeerLimits } from "./peer-limits.ts";
 import type { StreamEvents } from "./streams.ts";
 import { listenToTopic, peersOfTopic } from "./topic.ts";
@@ -59,6 +60,7 @@ export class Mesh implements Network {
   #encoded: { readonly frame: Frame; readonly bytes: Uint8Array } | null = null;
   readonly #limits: PeerLimits;
   readonly #admission: Admission;
+  readonly #oldPeers: OldPeers;
   readonly #largeFrames = new LargeFrames();
   readonly #signed: SignedMembers;
   readonly #traffic = new Traffic();
@@ -88,9 +90,11 @@ export class Mesh implements Network {
       waitMs: (peer, sizeBytes) => limits.frame(peer, sizeBytes, performance.now()),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
+    const isMember = (peer: string): boolean => this.#isMember(peer);
+    this.#oldPeers = new OldPeers({ self: this.self, links: this.#links, log: options.log, isMember });
     const streamEvents: StreamEvents = {
       dial: async (member) => this.#dialer?.dial(member),
-      isMember: (peer) => this.#isMember(peer),
+      isMember,
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     };
     this.blobs = new BlobStreams(host, streamEvents);
@@ -238,6 +242,7 @@ export class Mesh implements Network {
     } catch (cause) {
       return this.#malformed(peer, bytes.length, cause);
     }
+    if (this.#oldPeers.refuses(peer, frame)) return;
     try {
       this.#chargeCpu(peer, () => this.#events?.frame(peer, frame));
     } catch (cause) {
@@ -304,6 +309,7 @@ export class Mesh implements Network {
   }
 
   #up(peer: string): void {
+    if (this.#oldPeers.refuses(peer)) return;
     this.#events?.linkUp(peer);
     for (const bytes of this.#waiting.get(peer) ?? []) this.#sendNow(peer, bytes);
     this.#waiting.delete(peer);

@@ -1,5 +1,5 @@
 // Tests against nginx's log that real agents send the planned load once, although they stall, join and leave, and beside
-// an agent of release 0.2.0. `STALL_SECONDS=60` gives the stalls their full length.
+// an agent of the last release. `STALL_SECONDS=60` gives the stalls their full length.
 // Schedule: alone, because it holds the busiest second to its bound.
 
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 import { MAIN } from "../support/program.ts";
-import { checkOutRelease, hasReleasedCommit, SECOND_RELEASE_COMMIT } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 
 const SECONDS = Number(process.env["STALL_SECONDS"] ?? 10);
 const isCi = process.env["CI"] !== undefined;
@@ -199,9 +199,9 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     assert.equal(summary.agents.reported, 4);
   });
 
-  const skip = !isCi && !hasReleasedCommit(SECOND_RELEASE_COMMIT) && "release 0.2.0 is not in this clone";
-  it("share fixed iterations with an agent of release 0.2.0, and hand none to it", { skip }, async () => {
-    const old = await start(checkOutRelease(join(folder, "release"), SECOND_RELEASE_COMMIT));
+  const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
+  it("share fixed iterations with an agent of the last release", { skip }, async () => {
+    const old = await start(checkOutRelease(join(folder, "release")));
     for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
     await run("mixed", { ...fixed, iterations: 20 }, 240, () => agents[2].child.kill("SIGTERM"));
     const metrics = await (await fetch(`${old.api}/metrics`)).text();

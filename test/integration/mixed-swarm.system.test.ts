@@ -1,19 +1,28 @@
-// Tests real agents of the first release beside today's: which plans they share, and what the summary says if they
-// cannot.
+// Tests real agents of earlier releases beside today's: those of the last release share runs, and older ones are refused.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
-import { loadswarm, temporaryFolder } from "../support/cli.ts";
-import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { temporaryFolder } from "../support/cli.ts";
+import { MAIN } from "../support/program.ts";
+import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS } from "../support/released-version.ts";
 
-const skip = process.env["CI"] === undefined && !hasReleasedCommit() && "the last release is not in this clone";
+const skipWithout = (commit?: string) =>
+  process.env["CI"] === undefined && !hasReleasedCommit(commit) && "that release is not in this clone";
+
+const folder = temporaryFolder();
+const children = [];
+
+after(() => {
+  for (const child of children) child.kill("SIGKILL");
+  rmSync(folder, { recursive: true, maxRetries: 5 });
+});
 
 async function until(what, find) {
   for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(100)) {
@@ -28,136 +37,89 @@ async function call({ apiUrl }, path, body) {
   return { status: response.status, json: await response.json() };
 }
 
-/** Starts an agent of the release. It has an IPC channel so that it leaves if the test dies. */
-async function startOld(main, seed) {
-  const addresses = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--join", seed];
-  const child = spawn(process.execPath, [main, "agent", ...addresses, "--name", "elder", "--workers", "1", "--json"], {
+/** Starts an agent. It has an IPC channel so that it leaves if the test dies. */
+async function start(main, name, ...flags) {
+  const fixed = "--listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --json".split(" ");
+  const child = spawn(process.execPath, [main, "agent", ...fixed, "--name", name, ...flags], {
     stdio: ["ignore", "pipe", "pipe", "ipc"],
+    env: { ...process.env, XDG_STATE_HOME: join(folder, name) },
   });
-  const old = { child, log: "" };
-  child.stderr.on("data", (chunk) => (old.log += chunk));
+  children.push(child);
+  const agent = { child, log: "" };
+  child.stderr.on("data", (chunk) => (agent.log += chunk));
   const { api, listen } = JSON.parse((await once(child.stdout, "data"))[0]);
-  return Object.assign(old, { apiUrl: api, listen });
+  return Object.assign(agent, { apiUrl: api, listen });
 }
 
-describe("a swarm that an agent of the first release joins", { skip }, () => {
-  const folder = temporaryFolder();
-  const processes = new AgentProcesses();
+const namesAt = async (agent) => (await call(agent, "/members")).json.members.map(({ name }) => name).sort();
+
+describe("a swarm with an agent of the last release", { skip: skipWithout() }, () => {
   const received = {};
   const server = createServer((request, response) => {
     received[request.url] = (received[request.url] ?? 0) + 1;
-    response.writeHead(request.url === "/plain" ? 503 : 200).end("[1]");
+    response.writeHead(503).end("[1]");
   });
-  const runs = {};
-  let a, b, old;
-
-  const planOf = (name, executor, step = {}) => ({
-    name,
-    target: `http://127.0.0.1:${server.address().port}`,
-    scenarios: { s: { ...executor, flow: [{ get: `/${name}`, ...step }] } },
-  });
-  const arrivals = (duration) => ({ executor: "constant-arrival-rate", rate: 20, duration });
-  const tagged = { tags: { area: "browse" } };
-  const publish = (plan) => call(a, "/runs", JSON.stringify(plan));
-  const ended = (agent, run) =>
-    until(`${run} has ended`, async () => {
-      const { json } = await call(agent, `/runs/${run}`);
-      return json.endedAt && json;
-    });
+  let fresh, last;
 
   before(async () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
-    const main = checkOutRelease(join(folder, "release"));
-    const start = (name, to) => processes.start({ env: process.env, name, join: to, flags: ["--workers", "1"] });
-    a = await start("a", []);
-    // The release refuses the first plan. It would accept the second, and fail its check.
-    for (const plan of [
-      planOf("tagged", arrivals("5m"), tagged),
-      planOf("length", arrivals("5m"), { expect: { json: { "$.length": 1 } } }),
-      planOf("familiar", arrivals("5m")),
-      { ...planOf("waiting", arrivals("2s"), tagged), start: { minAgents: 2 } },
-    ])
-      runs[plan.name] = (await publish(plan)).json.run;
-    await until("the load arrives", () => received["/familiar"]);
-    old = await startOld(main, a.listen);
-    await untilMembers(a.apiUrl, 2, 60_000);
-    // This agent learns of the others through the old one.
-    b = await start("b", [old.listen]);
-    for (const { apiUrl } of [a, b]) await untilMembers(apiUrl, 3, 60_000);
-    // The old agent cannot pass on the runs that are too new for it, so they arrive a moment later from `a`.
-    await until("the new agent knows all runs", async () => (await call(b, "/runs")).json.runs.length === 4);
+    fresh = await start(MAIN, "fresh");
+    last = await start(checkOutRelease(join(folder, "last")), "last", "--join", fresh.listen);
+    for (const { apiUrl } of [fresh, last]) await untilMembers(apiUrl, 2, 60_000);
   });
 
-  after(async () => {
-    old?.child.kill("SIGKILL");
-    await processes.killAll();
+  after(() => {
     server.close();
-    rmSync(folder, { recursive: true });
+    for (const agent of [fresh, last]) agent?.child.kill("SIGKILL");
   });
 
-  it("marks the old agent, and no other, as outdated", async () => {
-    const { json } = await call(b, "/members");
-    const levels = json.members.map(({ name, protocolLevel, outdated }) => `${name} ${protocolLevel} ${outdated}`);
-    assert.deepEqual(levels.sort(), ["a 2 false", "b 2 false", "elder 0 true"]);
-    const { stdout } = await loadswarm("status", "--to", a.apiUrl);
-    assert.match(stdout, /^ {2}elder +- +\w+, outdated /m);
-    assert.match(stdout, /^outdated: 1 of 3 members/m);
-  });
-
-  it("refuses a plan with new features, and names them and the agent", async () => {
-    const file = join(folder, "refused.json");
-    writeFileSync(file, JSON.stringify(planOf("refused", arrivals("1s"), tagged)));
-    const { code, stderr } = await loadswarm("publish", file, "--to", b.apiUrl);
-    assert.equal(code, 104);
-    assert.match(stderr, /1 agent is too old for this plan, which uses tags; upgrade elder/);
-    const again = await publish(planOf("tagged", arrivals("5m"), tagged));
-    assert.deepEqual([again.json.run, again.json.created], [runs.tagged, false]);
-  });
-
-  it("exits with 111 for a run that was published earlier and in which the old agent has a share", async () => {
-    const { code, stdout, stderr } = await loadswarm("watch", runs.waiting, "--json", "-", "--to", b.apiUrl);
-    assert.match(stdout, /^\{/, stderr);
-    const { iterations } = JSON.parse(stdout);
-    assert.deepEqual([code, iterations.started], [111, received["/waiting"]]);
-    assert.ok(iterations.lost > 0 && iterations.lost + iterations.started <= 40, stdout);
-  });
-
-  it("shares a plan that the release knows, and explains the failures of the new agents", async () => {
-    const { json } = await publish(planOf("plain", { executor: "shared-iterations", vus: 30, iterations: 30 }));
-    for (const agent of [a, b, old]) {
-      const { requests, agents, iterations, failures } = await ended(agent, json.run);
-      assert.deepEqual([requests.failed, received["/plain"], agents.reported, iterations.lost], [30, 30, 3, 0]);
-      if (agent === old) continue;
-      const metrics = await (await fetch(`${old.apiUrl}/metrics`)).text();
-      const sentByOld = Number(
-        new RegExp(`^loadswarm_requests_total.*${json.run}.*"fail".* (\\d+)$`, "m").exec(metrics)[1],
-      );
-      const byKind = Object.fromEntries(failures.map(({ kind, count }) => [kind, count]));
-      assert.deepEqual(byKind, { status: 30 - sentByOld, unknown: sentByOld });
+  // The last release reports this plan by position, and today's agents report it as series.
+  it("adds up the results of both releases, whichever publishes the plan and whichever makes the summary", async () => {
+    for (const [name, publisher] of Object.entries({ fresh, last })) {
+      const flow = [{ get: `/${name}`, expect: { status: 200 } }];
+      const scenarios = { s: { executor: "per-vu-iterations", vus: 10, iterations: 3, flow } };
+      const plan = { name, target: `http://127.0.0.1:${server.address().port}`, scenarios };
+      const { run } = (await call(publisher, "/runs", JSON.stringify(plan))).json;
+      for (const agent of [fresh, last]) {
+        const { requests, agents, checks, failures } = await until(`${run} has ended`, async () => {
+          const { json } = await call(agent, `/runs/${run}`);
+          return json.endedAt && json.agents.coverage === 1 && json;
+        });
+        assert.deepEqual([received[`/${name}`], requests.total, requests.failed, agents.reported], [30, 30, 30, 2]);
+        assert.deepEqual(
+          Object.values(checks).map(({ fails }) => fails),
+          [30],
+        );
+        assert.equal(
+          failures.reduce((sum, { count }) => sum + count, 0),
+          30,
+          JSON.stringify(failures),
+        );
+        const metrics = await (await fetch(`${agent.apiUrl}/metrics`)).text();
+        assert.match(metrics, new RegExp(`^loadswarm_requests_total.*${run}.* [1-9]\\d*$`, "m"));
+      }
     }
-  });
-
-  it("reports the old agent's share of earlier runs as lost, and gives it the run that it knows", async () => {
-    const known = (await call(old, "/runs")).json.runs.map(({ plan }) => plan);
-    assert.deepEqual(known.sort(), ["familiar", "plain"]);
-    await call(a, "/stop", "");
-    for (const name of ["tagged", "length"]) {
-      const { requests, iterations, agents, checks } = await ended(b, runs[name]);
-      assert.equal(requests.total, received[`/${name}`]);
-      assert.deepEqual([agents.planned, agents.reported, agents.lost], [3, 2, 1]);
-      assert.ok(iterations.lost > 0);
-      assert.ok(Object.values(checks).every(({ fails }) => fails === 0));
-    }
-    const { requests, agents } = await ended(b, runs.familiar);
-    assert.deepEqual([requests.total, agents.reported, agents.lost], [received["/familiar"], 3, 0]);
-    assert.doesNotMatch(old.log, /frame refused|sends nonsense/);
-  });
-
-  it("accepts new features as soon as the old agent has left", async () => {
-    old.child.kill("SIGTERM");
-    const plan = planOf("later", { executor: "shared-iterations", vus: 2, iterations: 10 }, tagged);
-    await until("the plan is accepted", async () => (await publish(plan)).status === 201);
-    await until("its load has arrived", () => received["/later"] === 10);
-    assert.equal(received["/refused"], undefined);
+    assert.doesNotMatch(fresh.log + last.log, /refused|rejected/);
   });
 });
+
+// The agent that started later follows the other's swarm, so one release starts first and the other second.
+for (const [i, commit] of OLDER_COMMITS.entries())
+  it(
+    `an agent of ${commit.slice(0, 8)} is refused, and both sides log how to upgrade`,
+    { skip: skipWithout(commit) },
+    async () => {
+      const mains = { fresh: MAIN, elder: checkOutRelease(join(folder, commit), commit) };
+      const [first, second] = i === 0 ? ["fresh", "elder"] : ["elder", "fresh"];
+      const agents = { [first]: await start(mains[first], first) };
+      agents[second] = await start(mains[second], second, "--join", agents[first].listen);
+      const advice = /too old.*upgrade it one minor version at a time/g;
+      await until("both have logged it", () => Object.values(agents).every(({ log }) => log.match(advice)));
+      // The next agent is admitted later than the old one would have been.
+      await start(MAIN, "next", "--join", agents.fresh.listen);
+      await untilMembers(agents.fresh.apiUrl, 2, 60_000);
+      assert.deepEqual(await namesAt(agents.fresh), ["fresh", "next"]);
+      for (const { log } of Object.values(agents)) assert.equal(log.match(advice).length, 1, log);
+      for (const child of children) child.kill("SIGKILL");
+    },
+  );

@@ -8,7 +8,7 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { twice } from "../chaos/figures.ts";
 import { ROOT } from "../conventions/repository.ts";
 import { VERSION } from "../docs/version.ts";
-import { SECOND_RELEASE_COMMIT } from "../support/released-version.ts";
+import { RELEASED_COMMIT } from "../support/released-version.ts";
 import { clusterMissing, REGISTRY } from "./cluster/cluster.ts";
 import { blockBelow, documented } from "./cluster/manual.ts";
 import { type Agent, assertExact, RATE, TARGET, Testbed } from "./cluster/testbed.ts";
@@ -80,6 +80,9 @@ function group(name: string, steps: () => void): void {
   });
 }
 
+/** images.sh gives the image of the last release this tag. */
+const RELEASED_TAG = RELEASED_COMMIT.slice(0, 8);
+
 /** These are the commands in which the manifests and the chart differ. */
 interface Installer {
   installRelease(): Promise<unknown>;
@@ -94,7 +97,7 @@ interface Installer {
 
 const KUSTOMIZE: Installer = {
   installRelease() {
-    const released = { "../k8s/": "../released/k8s/", [`newTag: ${VERSION}`]: "newTag: 0.2.0" };
+    const released = { "../k8s/": "../released/k8s/", [`newTag: ${VERSION}`]: `newTag: ${RELEASED_TAG}` };
     bed.write("my/kustomization.yaml", blockBelow("With Kustomize", { ...ONE_CORE, ...released }));
     return bed.type("kubectl apply -k my");
   },
@@ -126,7 +129,7 @@ const HELM_INSTALL = "helm install loadswarm k8s/chart -n loadswarm -f values.ya
 const HELM: Installer = {
   installRelease() {
     bed.write("values.yaml", blockBelow("With Helm", ONE_CORE));
-    return bed.cluster.run(`${documented(HELM_INSTALL, { "k8s/": "released/k8s/" })} --set image.tag=0.2.0`);
+    return bed.cluster.run(`${documented(HELM_INSTALL, { "k8s/": "released/k8s/" })} --set image.tag=${RELEASED_TAG}`);
   },
   upgrade: () => bed.type("helm upgrade loadswarm k8s/chart -n loadswarm -f values.yaml --force-conflicts"),
   applyAgain: () => HELM.upgrade(),
@@ -172,14 +175,14 @@ async function agentWithClient(agents: readonly Agent[]): Promise<Agent> {
 
 /** A rollout takes 15 s for each node, so the DaemonSet has only two nodes then. */
 function upgrade(installer: Installer): void {
-  step("starts release 0.2.0 on the labelled nodes", async () => {
+  step("starts the last release on the labelled nodes", async () => {
     await bed.cluster.run(`${NAMESPACE}\nkubectl -n loadswarm delete secret --all\n${KEY}`);
     await installer.installRelease();
     await bed.type("kubectl label node NODE… loadswarm.io/pool=true", { "NODE…": "node1 node2" });
     await bed.type(ROLLOUT);
     const agents = await bed.agents(2);
     assert.deepEqual(agents.map(({ node }) => node).sort(), ["node1", "node2"]);
-    for (const { image } of agents) assert.equal(image, `${REGISTRY}/loadswarm:0.2.0`);
+    for (const { image } of agents) assert.equal(image, `${REGISTRY}/loadswarm:${RELEASED_TAG}`);
   });
 
   step("loses no request in an upgrade", async () => {
@@ -313,7 +316,7 @@ describe("a real cluster", { skip }, () => {
     assert.equal(missing, null);
     bed = await Testbed.start();
     const archive = ["archive", "--prefix=released/", `--output=${bed.cluster.home}/released.tar`];
-    execFileSync("git", [...archive, SECOND_RELEASE_COMMIT, "k8s"], { cwd: ROOT });
+    execFileSync("git", [...archive, RELEASED_COMMIT, "k8s"], { cwd: ROOT });
     await bed.cluster.run("tar -xf released.tar");
   });
   after(() => bed?.stop());

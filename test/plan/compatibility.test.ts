@@ -7,10 +7,10 @@ import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { parseCanonical } from "../../node/plan/parse.ts";
 import { forSeeds } from "../support/random.ts";
-import { checkOutRelease, hasReleasedCommit, RELEASES } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS, RELEASED_COMMIT } from "../support/released-version.ts";
 import { plan } from "./plan-text.ts";
 
-for (const commit of RELEASES)
+for (const commit of [...OLDER_COMMITS, RELEASED_COMMIT])
   describe(`the parser of release ${commit.slice(0, 8)}`, { skip: !hasReleasedCommit(commit) }, () => {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-compatibility-"));
     let released;

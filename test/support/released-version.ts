@@ -6,12 +6,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** This is the last release. Its agents run beside today's in test/chaos/upgrade.system.test.ts. */
-export const RELEASED_COMMIT = "1b2c4404302ca5f04a3ab25549fdf7264a5b025a";
-/** This is release 0.2.0, whose agents have protocol level 1. */
-export const SECOND_RELEASE_COMMIT = "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0";
-/** The plans and the files of all these releases must still open. */
-export const RELEASES = [RELEASED_COMMIT, SECOND_RELEASE_COMMIT, "a9b49108d735f667cdc7ae73dd88978433f7f60a"];
+/** This is the last release, whose agents share a swarm with today's. */
+export const RELEASED_COMMIT = "a9b49108d735f667cdc7ae73dd88978433f7f60a";
+/** These are the releases 0.1.0 and 0.2.0. Their agents are refused, but what they stored must still open. */
+export const OLDER_COMMITS = ["1b2c4404302ca5f04a3ab25549fdf7264a5b025a", "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0"];
 const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
 
 /** Returns whether the released commit is in this clone, which it may not be in a shallow one. */

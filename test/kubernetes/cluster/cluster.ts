@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsMissing } from "../../support/netns.ts";
-import { hasReleasedCommit, SECOND_RELEASE_COMMIT } from "../../support/released-version.ts";
+import { hasReleasedCommit } from "../../support/released-version.ts";
 import { until } from "../../support/until.ts";
 import { type Fields, K8S, PROGRAM_FOLDERS, tool } from "../manifest.ts";
 
@@ -33,7 +33,7 @@ export function clusterMissing(): string | null {
   if (!existsSync("/usr/lib/cni/bridge")) missing.push("the CNI plugins");
   if (missing.length > 0) return `the cluster needs ${missing.join(", ")}, which .ci/run installs`;
   if (!existsSync("/sys/fs/cgroup/memory/tasks")) return "the cluster needs cgroup v1";
-  if (!hasReleasedCommit(SECOND_RELEASE_COMMIT)) return "release 0.2.0 is not in this clone (git fetch --unshallow)";
+  if (!hasReleasedCommit()) return "the last release is not in this clone (git fetch --unshallow)";
   return netnsMissing();
 }
 

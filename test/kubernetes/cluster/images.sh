@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: images.sh [PID REGISTRY]
-# Builds both targets of the Dockerfile, and the image of release 0.2.0 from its own Dockerfile. With arguments, it also
+# Builds both targets of the Dockerfile, and the image of the last release from its own Dockerfile. With arguments, it also
 # pushes them to a registry in the network of the process PID. Layers are kept in ~/.cache/loadswarm-kubernetes/images.
 set -euo pipefail
 # The mounts of buildah and mmdebstrap must not outlive this script, so it gets a mount namespace of its own.
@@ -21,7 +21,9 @@ export TMPDIR=$work
 
 node=node_modules/node/bin/node
 version=$($node -p 'require("./package.json").version')
-released=$($node -p 'require("./test/support/released-version.ts").SECOND_RELEASE_COMMIT')
+released=$($node -p 'require("./test/support/released-version.ts").RELEASED_COMMIT')
+# The version of the last release may be that of this checkout too, so its image is tagged with its commit.
+released_image=loadswarm:${released:0:8}
 debian_base=debian:$(sed -n 's/^ARG DEBIAN=//p' Dockerfile)
 node_base=node:$(sed -n 's/^ARG NODE=//p' Dockerfile)
 
@@ -72,10 +74,10 @@ if ! exists pause; then
   build pause "$work/pause"
 fi
 
-if ! exists loadswarm:0.2.0; then
+if ! exists "$released_image"; then
   mkdir "$work/released"
   git archive "$released" | tar -x -C "$work/released"
-  build loadswarm:0.2.0 "$work/released"
+  build "$released_image" "$work/released"
 fi
 # The name keeps the layers of the first stage when those of earlier builds are removed.
 build first-stage . --target build
@@ -84,7 +86,7 @@ build "loadswarm-locust:$version" . --target locust
 "${buildah[@]}" rmi --prune
 
 [ $# -gt 0 ] || exit 0
-for image in pause loadswarm:0.2.0 "loadswarm:$version" "loadswarm-locust:$version"; do
+for image in pause "$released_image" "loadswarm:$version" "loadswarm-locust:$version"; do
   echo "Pushing $image after $SECONDS s."
   # Nodes unpack zstd several times faster than gzip.
   nsenter --net --target "$1" "${buildah[@]}" push --quiet --tls-verify=false --format oci \
