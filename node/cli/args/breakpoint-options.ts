@@ -1,7 +1,7 @@
 // Defines the options of `loadswarm breakpoint`.
 
 import { INPUTS, REQUEST } from "../../loader/options/source-options.ts";
-import type { OptionSpec } from "../../loader/options/spec.ts";
+import { flag, option, type OptionSpec } from "../../loader/options/spec.ts";
 import { AGENTS, ENGINE, KUBE_CONTEXT, OPERATOR_KEY, TO, TOKEN_FILE, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -16,32 +16,10 @@ export const BREAKPOINT = [
     flagOnly: true,
   },
   { name: "max-rate", type: "number", default: 50_000, min: 0.001, value: "R", help: "never go above this rate" },
-  {
-    name: "vus",
-    type: "integer",
-    default: null,
-    min: 1,
-    value: "START",
-    help: "users of a locustfile in the first step (default: 10)",
-    flagOnly: true,
-  },
-  {
-    name: "max-vus",
-    type: "integer",
-    default: null,
-    min: 1,
-    value: "N",
-    help: "never go above this many users of a locustfile (default: 10000)",
-    flagOnly: true,
-  },
+  flag("vus", "integer", "START", "users of a locustfile in the first step (default: 10)", { min: 1 }),
+  flag("max-vus", "integer", "N", "never go above this many users of a locustfile (default: 10000)", { min: 1 }),
   { name: "step-duration", type: "duration", default: 10_000, min: 1000, value: "TIME", help: "length of each step" },
-  {
-    name: "recovery",
-    type: "duration",
-    default: null,
-    value: "TIME",
-    help: "pause after a step that failed (default: half a step)",
-  },
+  option("recovery", "duration", "TIME", "pause after a step that failed (default: half a step)"),
   { ...TO, default: null, help: "k8s://NAMESPACE or API URL of the swarm that sends the load (default: this machine)" },
   TOKEN_FILE,
   KUBE_CONTEXT,
@@ -56,14 +34,7 @@ export const BREAKPOINT = [
     help: "write the result as JSON, to stdout without a file",
     flagOnly: true,
   },
-  {
-    name: "html",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "write the result as a page with charts",
-    flagOnly: true,
-  },
+  flag("html", "string", "FILE", "write the result as a page with charts"),
   ...REQUEST,
   ...INPUTS,
   ...ENGINE,

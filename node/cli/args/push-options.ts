@@ -3,20 +3,19 @@
 import { OTLP_DEFAULTS, type OtlpConfig } from "../../agent/config/otlp-config.ts";
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { REMOTE_WRITE_DEFAULTS as DEFAULTS, type RemoteWriteConfig } from "../../agent/config/remote-write-config.ts";
-import { type OptionSpec, type Values } from "../../loader/options/spec.ts";
+import { option, type OptionSpec, type Values } from "../../loader/options/spec.ts";
 import { type CommandSpec, variableOf } from "./options.ts";
 
 const file = <N extends string>(name: N, help: string) =>
   ({ name: `remote-write-${name}`, type: "string", default: null, value: "FILE", help }) as const;
 
 export const PUSH = [
-  {
-    name: "remote-write-url",
-    type: "string",
-    default: null,
-    value: "URL",
-    help: "push metrics to this Prometheus remote write URL, such as http://prometheus:9090/api/v1/write",
-  },
+  option(
+    "remote-write-url",
+    "string",
+    "URL",
+    "push metrics to this Prometheus remote write URL, such as http://prometheus:9090/api/v1/write",
+  ),
   {
     name: "remote-write-interval",
     type: "duration",
@@ -61,20 +60,13 @@ export const PUSH = [
     value: "TIME",
     help: "how long to buffer samples while the receiver is unavailable",
   },
-  {
-    name: "remote-write-auth",
-    type: "string",
-    default: null,
-    value: "CLOUD",
-    help: "authorize pushes with this machine's cloud identity: sigv4 for Amazon, or azure",
-  },
-  {
-    name: "remote-write-user",
-    type: "string",
-    default: null,
-    value: "NAME",
-    help: "user name for basic authentication",
-  },
+  option(
+    "remote-write-auth",
+    "string",
+    "CLOUD",
+    "authorize pushes with this machine's cloud identity: sigv4 for Amazon, or azure",
+  ),
+  option("remote-write-user", "string", "NAME", "user name for basic authentication"),
   file("password-file", "file with the password for basic authentication"),
   file("token-file", "file with a bearer token, read again before every push"),
   {
@@ -88,13 +80,12 @@ export const PUSH = [
   file("cert", "client certificate (PEM) to present to the receiver"),
   file("key", "private key (PEM) of the client certificate"),
   { name: "remote-write-insecure", type: "boolean", default: false, help: "do not verify the receiver's certificate" },
-  {
-    name: "otlp-url",
-    type: "string",
-    default: null,
-    value: "URL",
-    help: "export metrics to this OTLP/HTTP collector, such as http://collector:4318; set headers with OTEL_EXPORTER_OTLP_HEADERS",
-  },
+  option(
+    "otlp-url",
+    "string",
+    "URL",
+    "export metrics to this OTLP/HTTP collector, such as http://collector:4318; set headers with OTEL_EXPORTER_OTLP_HEADERS",
+  ),
   {
     name: "otlp-interval",
     type: "duration",

@@ -1,17 +1,14 @@
 // Defines the options that commands accept for Artillery files. Artillery's --config and -e have other meanings here.
 
-import type { OptionSpec, Values } from "./spec.ts";
-
-const text = <N extends string>(name: N, value: string, help: string) =>
-  ({ name, type: "string", default: null, value, help, flagOnly: true }) as const;
+import { flag, type Values } from "./spec.ts";
 
 export const ARTILLERY_OPTIONS = [
-  text("environment", "NAME", "apply this entry of an Artillery file's config.environments"),
-  text("artillery-config", "FILE", "merge this file into an Artillery file, as Artillery's --config does"),
-  text("overrides", "JSON", "replace these parts of an Artillery file"),
-  text("variables", "JSON", "set these config.variables of an Artillery file"),
-  text("scenario-name", "NAME", "give all users of an Artillery file to this scenario"),
-] as const satisfies readonly OptionSpec[];
+  flag("environment", "string", "NAME", "apply this entry of an Artillery file's config.environments"),
+  flag("artillery-config", "string", "FILE", "merge this file into an Artillery file, as Artillery's --config does"),
+  flag("overrides", "string", "JSON", "replace these parts of an Artillery file"),
+  flag("variables", "string", "JSON", "set these config.variables of an Artillery file"),
+  flag("scenario-name", "string", "NAME", "give all users of an Artillery file to this scenario"),
+] as const;
 
 export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS }>> & {
   readonly target?: string | null;

@@ -38,6 +38,29 @@ export interface OptionSpec {
   readonly flagOnly?: boolean;
 }
 
+type Details = Pick<OptionSpec, "short" | "min" | "flagOnly">;
+
+/** Defines an option that takes a value and has no default. */
+export function option<N extends string, T extends keyof Types>(
+  name: N,
+  type: T,
+  value: string,
+  help: string,
+  details?: Details,
+) {
+  const unset = (type === "repeated" ? [] : null) as T extends "repeated" ? readonly string[] : null;
+  return { name, type, default: unset, value, help, ...details };
+}
+
+/** Like `option`, for what a variable or a shared config file must not change unseen, such as a request's details. */
+export const flag: typeof option = (name, type, value, help, details) =>
+  option(name, type, value, help, { ...details, flagOnly: true });
+
+/** Defines a flag that takes no value. */
+export function toggle<N extends string>(name: N, help: string, details?: Details) {
+  return { name, type: "boolean", default: false, help, flagOnly: true, ...details } as const;
+}
+
 type ValueOf<O extends OptionSpec> = Types[O["type"]] | (O["default"] extends null ? null : never);
 
 /** Maps each option name of a list of options to its parsed value. */
