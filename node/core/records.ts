@@ -96,6 +96,8 @@ export const ABORT_CAUSES = ["script", "setup", "unready"] as const;
 export interface Abort {
   readonly cause: (typeof ABORT_CAUSES)[number];
   readonly reason: string;
+  /** The script did not ask for the abort: the init code of a VU threw. */
+  readonly exception?: true;
 }
 
 /** One attempt at setup or teardown. The run's director names the member, and that member adds the result. */
@@ -110,6 +112,7 @@ export interface PhaseRecord {
     /** The JSON text that setup returned, or null. */
     readonly data: string | null;
     readonly error: string;
+    readonly timedOut?: true;
   };
 }
 

@@ -31,8 +31,7 @@ export function exitCode(summary: Summary): number {
   if (summary.partial) return EXIT.unreachable;
   if (summary.abort?.cause === "setup") return hasTimedOut(summary, "setup") ? EXIT.setupTimeout : EXIT.scriptFailed;
   if (summary.abort?.cause === "unready") return EXIT.invalid;
-  // The script runtime aborts the run with this reason, and k6 counts it as an exception of the script.
-  if (summary.abort?.reason.startsWith("the init code of VU ")) return EXIT.scriptFailed;
+  if (summary.abort?.exception) return EXIT.scriptFailed;
   if (summary.state === "aborted" || summary.teardown?.outcome === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
   if (summary.teardown?.outcome === "failed")
@@ -44,7 +43,7 @@ export function exitCode(summary: Summary): number {
   return whyRateNotMet(summary) === null ? EXIT.pass : EXIT.rateNotMet;
 }
 
-/** k6 has exit codes of its own for a script whose phase exceeds its timeout. The load engine words that error. */
+/** k6 has exit codes of its own for a script whose phase exceeds its timeout. */
 function hasTimedOut(summary: Summary, phase: "setup" | "teardown"): boolean {
-  return summary.script === true && /^(\w+ )?timed out after /.test(summary[phase]?.error ?? "");
+  return summary.script === true && summary[phase]?.timedOut === true;
 }

@@ -49,6 +49,7 @@ const phase = v.object({
   attempts: amount,
   durationSeconds: amount,
   error: v.exactOptional(v.string()),
+  timedOut: flag,
 });
 
 const point = v.object({
@@ -108,7 +109,9 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   ),
   setup: v.exactOptional(phase),
   teardown: v.exactOptional(phase),
-  abort: v.exactOptional(v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string() })),
+  abort: v.exactOptional(
+    v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string(), exception: flag }),
+  ),
   unready: v.exactOptional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
   markedFailed: v.exactOptional(v.object({ reason: v.string() })),
   failedIterations: v.exactOptional(v.object({ exception: amount, failed: amount, dataExhausted: amount })),

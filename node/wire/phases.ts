@@ -47,7 +47,11 @@ export function phasesFromWire(control: Loose, isAborted: boolean): Phases {
   const absences = absencesFromWire(message(control, "absences"));
   return {
     ...(abort && {
-      abort: { cause: choice(abort, "cause", ABORT_CAUSES), reason: text(abort, "reason", MAX_REASON_LENGTH) },
+      abort: {
+        cause: choice(abort, "cause", ABORT_CAUSES),
+        reason: text(abort, "reason", MAX_REASON_LENGTH),
+        ...(abort["exception"] === true && { exception: true }),
+      },
     }),
     ...(setup && { setup: phaseFromWire(setup, MAX_SETUP_DATA_BYTES) }),
     ...(teardown && { teardown: phaseFromWire(teardown, 0) }),
@@ -66,10 +70,8 @@ function phaseFromWire(wire: Loose, maxDataBytes: number): PhaseRecord {
   const data = text(wire, "data", maxDataBytes);
   if (Buffer.byteLength(data) > maxDataBytes) throw invalid("the result of a setup is too large");
   const endedAtMs = number(wire, "endedAtMs", 0, MAX_TIME_MS);
-  return {
-    ...attempt,
-    result: { outcome, endedAtMs, data: data || null, error: text(wire, "error", MAX_REASON_LENGTH) },
-  };
+  const result = { outcome, endedAtMs, data: data || null, error: text(wire, "error", MAX_REASON_LENGTH) };
+  return { ...attempt, result: wire["timedOut"] === true ? { ...result, timedOut: true } : result };
 }
 
 function absencesFromWire(wire: Loose | null): Absence[] {

@@ -75,7 +75,7 @@ const CASES = [
   ],
   [
     "an exception in a VU's init code",
-    { state: "aborted", abort: { cause: "script", reason: "the init code of VU 7 threw x" } },
+    { state: "aborted", abort: { cause: "script", reason: "the init code of VU 7 threw x", exception: true } },
     107,
     /VU 7 threw x/,
   ],

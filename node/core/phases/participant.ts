@@ -122,6 +122,7 @@ export class Participant {
       sizeBytes > MAX_SETUP_DATA_BYTES
         ? ({ outcome: "failed", data: null, error } as const)
         : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
-    return { [phase]: { ...this.#begun.get(phase)!, result: { ...kept, endedAtMs: nowMs } } };
+    const ended = { ...kept, endedAtMs: nowMs, ...(result.timedOut && { timedOut: true }) };
+    return { [phase]: { ...this.#begun.get(phase)!, result: ended } };
   }
 }

@@ -9,7 +9,7 @@ import type { Bitset, Frame } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
-import type { LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
+import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
@@ -84,7 +84,7 @@ export class Phases {
         if (run.control.stopAtMs !== null || !(isActive(run, nowMs) || isEnding(run, nowMs))) return;
         if (input.isFinished)
           return isActive(run, nowMs) ? amend(run, { stopAtMs: nowMs, stopReason: "finished" }) : undefined;
-        return amend(run, aborted({ cause: "script", reason: input.reason.slice(0, MAX_REASON_LENGTH) }, nowMs));
+        return amend(run, aborted(abortByScript(input), nowMs));
       case "log": {
         const { size } = membership.agreement.view;
         return logs.write(input.lines, participant?.isInPhase === true ? 1 : size, size, nowMs);
@@ -261,4 +261,8 @@ export class Phases {
     tracked.participant = null;
     this.#deps.out.push({ kind: "release", run });
   }
+}
+
+function abortByScript({ reason, exception }: Omit<Abort, "cause">): Abort {
+  return { cause: "script", reason: reason.slice(0, MAX_REASON_LENGTH), ...(exception && { exception }) };
 }

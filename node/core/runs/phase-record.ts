@@ -56,7 +56,10 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
   if (a === undefined || b === undefined) return a ?? b;
   const rank = ({ result }: PhaseRecord): number => (result === undefined ? 0 : result.outcome === "passed" ? 2 : 1);
   const order = rank(a) - rank(b) || a.attempt - b.attempt;
-  return order > 0 || (order === 0 && attemptText(a) <= attemptText(b)) ? a : b;
+  if (order !== 0) return order > 0 ? a : b;
+  // An agent that does not know `timedOut` passes the result on without it.
+  if (attemptText(a) === attemptText(b)) return b.result?.timedOut && !a.result?.timedOut ? b : a;
+  return attemptText(a) < attemptText(b) ? a : b;
 }
 
 type Absences = readonly Absence[] | undefined;
@@ -78,7 +81,10 @@ function attemptText(record: PhaseRecord | undefined): string {
   return `${attempt} ${member} ${beganAtMs} ${result?.outcome} ${result?.endedAtMs}`;
 }
 
-/** Returns a string that is equal for equal phases and absences. It is empty if there are none. */
+/**
+ * Returns a string that is equal for equal phases and absences. It is empty if there are none. Agents compare its
+ * digest, so it leaves out `timedOut` and `exception`, which some of them do not know.
+ */
 export function phasesText({ setup, teardown, absences, abort }: RunControl): string {
   if ((setup ?? teardown ?? absences ?? abort) === undefined) return "";
   const absent = (absences ?? []).map(({ member, fromMs, untilMs }) => `${member} ${fromMs} ${untilMs}`);

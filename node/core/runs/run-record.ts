@@ -57,7 +57,9 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
   const textOf = ({ stopReason, abort }: RunControl): string => `${stopReason} ${abort?.cause} ${abort?.reason}`;
-  return textOf(a) <= textOf(b) ? a : b;
+  // An agent that does not know `exception` passes the abort on without it.
+  if (textOf(a) === textOf(b)) return b.abort?.exception && !a.abort?.exception ? b : a;
+  return textOf(a) < textOf(b) ? a : b;
 }
 
 export function sameControl(a: RunControl, b: RunControl): boolean {
@@ -69,7 +71,10 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.stopAtMs === b.stopAtMs &&
     a.stopReason === b.stopReason &&
     scalingText(a.scaling) === scalingText(b.scaling) &&
-    phasesText(a) === phasesText(b)
+    phasesText(a) === phasesText(b) &&
+    a.abort?.exception === b.abort?.exception &&
+    a.setup?.result?.timedOut === b.setup?.result?.timedOut &&
+    a.teardown?.result?.timedOut === b.teardown?.result?.timedOut
   );
 }
 

@@ -57,6 +57,7 @@ function attemptOf(
     ...(result === undefined
       ? otherwise
       : { outcome: result.outcome, ...(result.error !== "" && { error: result.error }) }),
+    ...(result?.timedOut && { timedOut: true }),
     agent: nameOf(member),
     attempts: attempt,
     durationSeconds: round(Math.max(0, (result?.endedAtMs ?? untilMs) - beganAtMs) / 1000),

@@ -25,8 +25,8 @@ export interface LogLine {
 export interface RunResources extends RunInputs {
   /** Shows a line to the user who follows the run. */
   log(line: LogLine): void;
-  /** Stops the run in the whole swarm. */
-  abort(reason: string): void;
+  /** Stops the run in the whole swarm. `isException` is true if the code threw, and did not ask for that. */
+  abort(reason: string, isException?: boolean): void;
 }
 
 export type Phase = "setup" | "teardown";
@@ -38,6 +38,7 @@ export interface PhaseResult {
   readonly data: string | null;
   /** The error is masked, and it is empty if the phase passed. */
   readonly error: string;
+  readonly timedOut?: true;
   /** The requests, checks and custom metrics of the phase count in the run's results, as in k6. */
   readonly series: readonly Series[];
 }

@@ -36,7 +36,7 @@ export class EngineTenant implements Tenant {
         else this.#report(snapshot, this.#engine.measure()[0]!);
       },
       onFinished: (measured) => this.#report(this.#last!, measured),
-      onAbort: (run, reason) => host.send({ kind: "abort", run, reason }),
+      onAbort: (run, reason, isException = false) => host.send({ kind: "abort", run, reason, isException }),
       onLog: (run, lines) => host.send({ kind: "log", run, lines }),
       onSamples: (_, batch) => host.send({ kind: "samples", batch }),
       onError: ({ message }) => host.send({ kind: "error", message }),

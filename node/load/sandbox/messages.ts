@@ -91,7 +91,7 @@ export type FromEngine =
   | ReportMessage
   | { readonly kind: "log"; readonly run: string; readonly lines: readonly LogLine[] }
   | { readonly kind: "samples"; readonly batch: SampleBatch }
-  | { readonly kind: "abort"; readonly run: string; readonly reason: string }
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean }
   | { readonly kind: "error"; readonly message: string }
   /** Answers the message with this id. Only a phase has a result, and only `prepare` can have an error. */
   | { readonly kind: "done"; readonly id: number; readonly result?: PhaseResult; readonly error?: string };

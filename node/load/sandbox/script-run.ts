@@ -115,7 +115,7 @@ export class ScriptRun {
     else if (message.kind === "error") listener.onError(new Error(message.message));
     else if (message.kind === "abort" && load !== null) {
       load.isAborted = true;
-      listener.onAbort?.(this.#run, message.reason);
+      listener.onAbort?.(this.#run, message.reason, message.isException);
     } else if (message.kind === "report" && load !== null) {
       const snapshot = load.results.take(message);
       if (snapshot.done) this.#load = null;

@@ -69,13 +69,14 @@ export class ScriptIteration implements Iteration, Listener {
     const { scope, session, minDurationMs } = this.#seat;
     const vu = this.#running!;
     if (outcome.kind === "returned" && vu.isInit) return this.#activate(vu);
-    // As in k6, the run cannot go on without one of its VUs.
-    if (outcome.kind === "threw" && vu.isInit)
-      return this.onOutcome({ kind: "aborted", text: `the init code of VU ${vu.id} threw ${outcome.text}` });
     const endMs = monotonicMs();
     this.#state = "counted";
     if (outcome.kind === "refused") this.isRefused = true;
-    else if (outcome.kind === "aborted") {
+    else if (outcome.kind === "threw" && vu.isInit) {
+      // As in k6, the run cannot go on without one of its VUs.
+      scope.script.source.resources.abort(`the init code of VU ${vu.id} threw ${outcome.text}`, true);
+      this.#countInterrupted();
+    } else if (outcome.kind === "aborted") {
       scope.script.source.resources.abort(outcome.text);
       if (vu.isInit) this.#countInterrupted();
       else this.#countAborted(endMs);

@@ -10,7 +10,7 @@ export interface EngineListener {
   /** Receives the final measurements of a run when it has finished. */
   onFinished?(measured: Measured): void;
   /** Reports once that the code of a run has aborted it. This agent has already stopped sending. */
-  onAbort?(run: string, reason: string): void;
+  onAbort?(run: string, reason: string, isException?: boolean): void;
   /** Reports that a locustfile has ended its run as planned. This agent is already stopping its users. */
   onQuit?(run: string): void;
   /** Receives masked lines of a run and of its phases, at a limited rate. */

@@ -110,7 +110,7 @@ export type Notice =
   | { readonly kind: "log"; readonly run: string; readonly line: LogLine }
   | { readonly kind: "samples"; readonly run: string; readonly batch: SampleBatch }
   | { readonly kind: "left-out"; readonly run: string; readonly lines: number }
-  | { readonly kind: "abort"; readonly run: string; readonly reason: string };
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean };
 
 /** Reports that a thread has used up the rounds that the agent has reserved. */
 export interface LimitedMessage {

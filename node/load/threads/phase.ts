@@ -42,12 +42,12 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   const workerData: PhaseSettings = { ...job, isPhase: true, guard: options.guard, memory };
   const thread = new Worker(new URL("./thread.mjs", import.meta.url), { workerData, name: job.phase });
   const log = new RunLog(options.onLog, job.plan);
-  const { outcome, data, error } = await endOf(thread, job, log, options);
+  const end = await endOf(thread, job, log, options);
   await thread.terminate();
   log.flush();
   const reader = new SeriesReader();
   reader.add(memory.series);
-  return { outcome, data, error: cleanerOf(job.inputs.secrets)(error), series: reader.bounded(true) };
+  return { ...end, error: cleanerOf(job.inputs.secrets)(end.error), series: reader.bounded(true) };
 }
 
 function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: PhaseOptions): Promise<PhaseEnd> {
@@ -58,7 +58,7 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
   let timer: NodeJS.Timeout | undefined;
   thread.on("message", (message: FromPhase) => {
     // The timeout begins when the code has loaded, so that a busy machine does not use it up.
-    if (message.kind === "ready") timer = setTimeout(() => fail(timedOut(plan, phase)), phaseTimeoutMs(plan, phase));
+    if (message.kind === "ready") timer = setTimeout(resolve, phaseTimeoutMs(plan, phase), timedOut(plan, phase));
     else if (message.kind === "log") log.add(message.line);
     else if (message.kind === "left-out") log.leaveOut(message.lines);
     else if (message.kind === "samples") onSamples?.(message.batch);
@@ -75,9 +75,12 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
   });
 }
 
-function timedOut(plan: Plan, phase: Phase): string {
+function timedOut(plan: Plan, phase: Phase): PhaseEnd {
   const remedy = toolOf(plan).isScript ? `; the option ${phase}Timeout allows more` : "";
-  return `timed out after ${phaseTimeoutMs(plan, phase) / 1000} s${remedy}`;
+  return {
+    ...failedPhase(`${phase} timed out after ${phaseTimeoutMs(plan, phase) / 1000} s${remedy}`),
+    timedOut: true,
+  };
 }
 
 function withinLimit(end: PhaseEnd): PhaseEnd {

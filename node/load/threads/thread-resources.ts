@@ -34,8 +34,8 @@ export function threadResources(
     log: ({ level, text }) => {
       if (limiter.admits()) post({ kind: "log", run, line: { level, text: clean(text) } });
     },
-    abort: (reason) => {
-      if (!resources.isAborted) post({ kind: "abort", run, reason: clean(reason) });
+    abort: (reason, isException = false) => {
+      if (!resources.isAborted) post({ kind: "abort", run, reason: clean(reason), isException });
       resources.isAborted = true;
     },
     flush: () => limiter.flush(),

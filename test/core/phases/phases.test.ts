@@ -42,7 +42,13 @@ describe("a run with phases", () => {
 
   for (const [name, result, cause, code] of [
     ["fails", { outcome: "failed", error: "no login" }, "setup", 107],
-    ["times out", { outcome: "failed", error: "setup timed out after 60 s" }, "setup", 100],
+    ["times out", { outcome: "failed", error: "too slow", timedOut: true }, "setup", 100],
+    [
+      "throws words that sound like a timeout",
+      { outcome: "failed", error: "setup timed out after 60 s" },
+      "setup",
+      107,
+    ],
     ["calls test.abort()", { outcome: "aborted", error: "no" }, "script", 108],
     ["returns too many bytes", { data: `"${"é".repeat(MAX_SETUP_DATA_BYTES / 2)}"` }, "setup", 107],
   ])
@@ -58,7 +64,8 @@ describe("a run with phases", () => {
 
   for (const [result, code] of [
     [{ outcome: "failed", error: "no logout" }, 107],
-    [{ outcome: "failed", error: "teardown timed out after 60 s" }, 101],
+    [{ outcome: "failed", error: "too slow", timedOut: true }, 101],
+    [{ outcome: "failed", error: "teardown timed out after 60 s" }, 107],
     [{ outcome: "aborted", error: "no" }, 108],
   ])
     it(`exits with ${code} if its teardown ends with "${result.error}"`, () => {

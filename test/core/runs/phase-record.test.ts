@@ -15,6 +15,7 @@ function randomPhase(random, data) {
   const attempt = { attempt: 1 + random.below(2), member: random.pick(["a", "b"]), beganAtMs: NOW };
   const outcome = random.pick([null, "passed", "failed"]);
   const result = { outcome, endedAtMs: NOW + 1, data: data && attempt.member, error: "" };
+  if (outcome === "failed" && random.below(2)) result.timedOut = true;
   return outcome === null ? attempt : { ...attempt, result };
 }
 
@@ -33,7 +34,7 @@ function randomControl(random) {
       stopReason: random.pick(["stopped", "aborted", "finished"]),
     });
   if (control.stopReason === "aborted" && random.below(2))
-    control.abort = { cause: "script", reason: random.pick(["p", "q"]) };
+    control.abort = { cause: "script", reason: random.pick(["p", "q"]), ...random.pick([{}, { exception: true }]) };
   return control;
 }
 

@@ -84,3 +84,24 @@ it("a script that loops endlessly ends when its agent is killed", async (t) => {
   await once(agent, "exit");
   await until(() => isClosed, "the script's process has ended", 10_000);
 });
+
+for (const [what, code, source] of [
+  ["a setup that throws the words of a timeout", 107, `export function setup() { throw "login timed out after 5s"; }`],
+  [
+    "a setup that times out",
+    100,
+    `export const options = { setupTimeout: "200ms" }; export const setup = () => sleep(30);`,
+  ],
+  [
+    "a teardown that times out",
+    101,
+    `export const options = { teardownTimeout: "200ms" }; export const teardown = () => sleep(30);`,
+  ],
+  ["init code that throws in a VU", 107, `if (__VU === 1) throw "no";`],
+  ["test.abort() with any reason", 108, `if (__VU === 1) exec.test.abort("the init code of VU 1 threw");`],
+])
+  it(`${what} exits with ${code}`, async () => {
+    const file = scriptFile(`${IMPORTS} ${source} export default function () {}`);
+    const result = await loadswarm("run", file, "--workers", "1");
+    assert.equal(result.code, code, result.stdout + result.stderr);
+  });
