@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
 import { unpacked } from "../common/packed-json.ts";
@@ -26,7 +27,7 @@ import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { factorFor, type Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
-import type { BlobRef, Diagnostic, Plan } from "../plan/types.ts";
+import type { BlobRef, Plan } from "../plan/types.ts";
 import { withOutcome } from "../summary/verdict.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
@@ -76,9 +77,14 @@ const LEAD_AFTER_SETUP_MS = 400;
 export type { RunView };
 
 export type Published =
-  | { readonly ok: true; readonly run: RunRecord; readonly created: boolean; readonly warnings: readonly Diagnostic[] }
+  | {
+      readonly ok: true;
+      readonly run: RunRecord;
+      readonly created: boolean;
+      readonly warnings: readonly PlanDiagnostic[];
+    }
   /** `needsUpgrade` is true if the plan is valid, but some members are too old for it. */
-  | { readonly ok: false; readonly faults: readonly Diagnostic[]; readonly needsUpgrade?: true };
+  | { readonly ok: false; readonly faults: readonly PlanDiagnostic[]; readonly needsUpgrade?: true };
 
 export interface MemberView {
   readonly id: MemberId;
@@ -639,7 +645,7 @@ export class Agent {
   /**
    * Returns an error for each target address that the guard forbids. Host names are checked later, on every connection.
    */
-  #forbidden(plan: Plan): Diagnostic[] {
+  #forbidden(plan: Plan): PlanDiagnostic[] {
     const targets = plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url];
     return [...new Set(dialledHostsOf({ ...plan, targets }))].flatMap((host) => {
       const refusal = this.#guard.refusalOfHost(host);
@@ -650,7 +656,7 @@ export class Agent {
   }
 
   /** Returns a warning if the members' load threads cannot hold the plan's VUs. A plan that waits for agents has none. */
-  #overVuLimit(plan: Plan): Diagnostic[] {
+  #overVuLimit(plan: Plan): PlanDiagnostic[] {
     const members = this.members();
     if (members.length < plan.start.minAgents) return [];
     const message = vuLimitWarning(

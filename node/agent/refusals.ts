@@ -1,10 +1,10 @@
 // Defines the errors that a user gets when the swarm rejects a request.
 
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import type { Reply } from "../core/events.ts";
 import { MAX_ACTIVE_RUNS } from "../core/limits.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
-import type { Diagnostic } from "../plan/types.ts";
 
 export const TOO_MANY_RUNS = planDiagnostic(
   `too many active runs (limit ${MAX_ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
@@ -17,7 +17,7 @@ export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run 
 const MAX_NAMED = 10;
 
 /** Creates the error for a plan whose `features` the agents with these names do not know. */
-export function needsUpgrade(features: readonly string[], names: readonly string[]): Diagnostic {
+export function needsUpgrade(features: readonly string[], names: readonly string[]): PlanDiagnostic {
   const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
   const upgrade = `upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents)`;
   return planDiagnostic(
@@ -33,7 +33,7 @@ function firstOf(items: readonly string[]): string {
 }
 
 /** Creates a diagnostic that applies to the whole plan and not to a particular line. */
-function planDiagnostic(message: string): Diagnostic {
+function planDiagnostic(message: string): PlanDiagnostic {
   return { path: "", line: 1, column: 1, message };
 }
 

@@ -1,5 +1,7 @@
 // Defines what the console, the agent's API and the process that loads an upload tell each other.
 
+import type { Diagnostic } from "./diagnostic.ts";
+
 /** An upload may have this size. The process that loads it holds it in memory twice. */
 export const MAX_UPLOAD_BYTES = 64 * 2 ** 20;
 
@@ -20,19 +22,11 @@ export interface Status {
   readonly hasLocustfile?: true;
 }
 
-/** A problem of a URL, a plan or a script. It has a position if it is in the main file. */
-export interface Problem {
-  readonly message: string;
-  readonly line?: number;
-  readonly column?: number;
-  readonly hint?: string;
-}
-
-/** The response of POST /api/v1/validate. */
+/** The response of POST /api/v1/validate. A diagnostic has a position only if it is in the main file. */
 export interface Validation {
   readonly ok: boolean;
-  readonly faults: readonly Problem[];
-  readonly warnings: readonly Problem[];
+  readonly faults: readonly Diagnostic[];
+  readonly warnings: readonly Diagnostic[];
   /** A valid source has a description of its load, as `loadswarm validate` prints it. */
   readonly description?: string;
 }

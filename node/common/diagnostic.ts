@@ -10,16 +10,22 @@ export interface Place {
 }
 
 export interface Diagnostic extends Partial<Place> {
-  readonly severity: "error" | "warning";
+  /** It may be absent in a list that has only errors or only warnings. */
+  readonly severity?: "error" | "warning";
   readonly message: string;
   /** An error has a code, which gives the exit code. */
   readonly code?: ErrorCode;
+  /** A warning has a topic if it does not apply to every caller, so that a caller can leave it out. */
+  readonly topic?: "base-path-skipped" | "target-url-ignored";
   /** The key of a plan or of an Artillery file, such as `scenarios.browse.rate`. It is empty for the whole file. */
   readonly path?: string;
   readonly hint?: string;
   /** The last diagnostic of a list that was cut short stands for this many. */
   readonly omitted?: number;
 }
+
+/** A diagnostic of a plan always has a key and a position. */
+export type PlanDiagnostic = Diagnostic & Required<Pick<Diagnostic, "path" | "line" | "column">>;
 
 /** More than this would scroll the first one, which is often the cause of the others, off a terminal. */
 export const MAX_DIAGNOSTICS = 20;

@@ -1,14 +1,13 @@
 // Defines the error for an invalid plan, which carries all of the plan's diagnostics.
 
-import { countOf } from "../common/diagnostic.ts";
+import { countOf, type PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
-import type { Diagnostic } from "../plan/types.ts";
 
 export class PlanError extends LoadswarmError {
   readonly file: string;
-  readonly faults: readonly Diagnostic[];
+  readonly faults: readonly PlanDiagnostic[];
 
-  constructor(file: string, faults: readonly Diagnostic[], cause?: unknown) {
+  constructor(file: string, faults: readonly PlanDiagnostic[], cause?: unknown) {
     const count = countOf(faults) === 1 ? "1 error" : `${countOf(faults)} errors`;
     super(
       "PLAN_INVALID",

@@ -1,6 +1,7 @@
 // Parses the text of a plan and returns either the validated plan with its warnings, or all of its errors.
 
 import * as v from "valibot";
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { toolOfDocument } from "../tools/table.ts";
 import type { Tool } from "../tools/tool.ts";
 import { LIMITS } from "./defaults.ts";
@@ -14,7 +15,7 @@ import { type Path, type Position, type Problem, pathText, toDiagnostics } from 
 import { isMap } from "./syntax/is-map.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
-import type { Diagnostic, Plan } from "./types.ts";
+import type { Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
 import { bareDurations, leftoverVariables, mistakenBodies, uniqueTags } from "./warnings/written.ts";
@@ -33,11 +34,11 @@ export type ParsedPlan =
       /** The canonical JSON. Every agent parses it to the same plan and the same document. */
       readonly document: string;
       /** The warnings name what is valid but probably not meant. */
-      readonly warnings: Diagnostic[];
+      readonly warnings: PlanDiagnostic[];
       /** The base path of the target, if it has one. It is already part of the URLs in the plan and the document. */
       readonly basePath?: string;
     }
-  | { readonly ok: false; readonly faults: Diagnostic[] };
+  | { readonly ok: false; readonly faults: PlanDiagnostic[] };
 
 /** Parses a plan written in YAML 1.2 or JSON. This function never throws: it returns all errors in `faults`. */
 export function parsePlan(text: string, options: ParseOptions = {}): ParsedPlan {

@@ -1,17 +1,18 @@
 // Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { toolOf } from "../tools/table.ts";
 import { tlsFiles } from "./files.ts";
 import { allRequestsOf } from "./requests.ts";
 import { type Path, pathText } from "./syntax/diagnostics.ts";
-import type { Diagnostic, Plan } from "./types.ts";
+import type { Plan } from "./types.ts";
 
 /**
  * Returns the reasons why an agent cannot run a valid plan, or an empty list if it can. A parsed plan has no source
  * positions, so all errors are reported at 1:1.
  */
-export function notRunnable(plan: Plan): Diagnostic[] {
-  const diagnostics: Diagnostic[] = [];
+export function notRunnable(plan: Plan): PlanDiagnostic[] {
+  const diagnostics: PlanDiagnostic[] = [];
   for (const [name, table] of Object.entries(plan.data)) {
     if (table.rows.length > 0 || table.file !== undefined) continue;
     const message =

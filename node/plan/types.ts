@@ -512,13 +512,3 @@ export interface Threshold {
   /** A threshold with the level "warn" is shown like any other, but it never fails the run. */
   readonly level?: "fail" | "warn";
 }
-
-/** One error or warning in a plan. `line` and `column` start at 1. */
-export interface Diagnostic {
-  readonly path: string;
-  readonly line: number;
-  readonly column: number;
-  readonly message: string;
-  /** The last diagnostic of a list that was cut short stands for this many. */
-  readonly omitted?: number;
-}

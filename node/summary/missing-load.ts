@@ -23,10 +23,24 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
-/** Returns one explanation for each way in which the generator missed more load than is tolerated. */
+/** `brief` is the text without its details. `share` is the percentage of the load that the generator did not send. */
+interface Shortfall {
+  readonly text: string;
+  readonly brief: string;
+  readonly share?: string;
+}
+
+const because = (brief: string, detail: string): Shortfall[] => [{ text: `${brief}: ${detail}`, brief }];
+const unsent = (fraction: number, text: string): Shortfall[] => [{ text, brief: text, share: percent(fraction) }];
+
 export function missingLoad(summary: Summary): string[] {
+  return shortfallsOf(summary).map(({ text }) => text);
+}
+
+/** Returns one explanation for each way in which the generator missed more load than is tolerated. */
+export function shortfallsOf(summary: Summary): Shortfall[] {
   const isFinished = summary.state === "finished";
-  if (isFinished && summary.startedAt === null) return ["the run never started: too few agents joined"];
+  if (isFinished && summary.startedAt === null) return because("the run never started", "too few agents joined");
   const reasons = [
     ...refusals(summary),
     ...crashedThreads(summary),
@@ -36,31 +50,36 @@ export function missingLoad(summary: Summary): string[] {
     ...unsentRequests(summary),
   ];
   const isEmpty = isFinished && summary.iterations.started === 0;
-  return reasons.length === 0 && isEmpty ? ["the run sent no load: it did not start a single iteration"] : reasons;
+  return reasons.length === 0 && isEmpty
+    ? because("the run sent no load", "it did not start a single iteration")
+    : reasons;
 }
 
-function refusals({ refusals = [] }: Summary): string[] {
-  return [...Map.groupBy(refusals, ({ target }) => target)].map(([target, all]) => {
+function refusals({ refusals = [] }: Summary): Shortfall[] {
+  return [...Map.groupBy(refusals, ({ target }) => target)].flatMap(([target, all]) => {
     const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
-    return `${agents} refused the target ${target}: allow it on every agent with --allow-target`;
+    return because(`${agents} refused the target ${target}`, "allow it on every agent with --allow-target");
   });
 }
 
 /** After a crash no loss is tolerated, and a drop at one of the plan's limits may be a result of the crash as well. */
-function crashedThreads({ failures = [], iterations, vuTime }: Summary): string[] {
+function crashedThreads({ failures = [], iterations, vuTime }: Summary): Shortfall[] {
   const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
   if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
   const times = timesText(crashes.reduce((sum, { count }) => sum + count, 0));
-  return [`a load thread crashed ${times}, and load was lost: ${onOneLine(crashes[0]!.reason)}`];
+  return because(`a load thread crashed ${times}, and load was lost`, onOneLine(crashes[0]!.reason));
 }
 
-function exhaustedData({ failedIterations, failures = [] }: Summary): string[] {
+function exhaustedData({ failedIterations, failures = [] }: Summary): Shortfall[] {
   if (!failedIterations?.dataExhausted) return [];
   const tables = new Set(failures.filter(({ kind }) => kind === "data_exhausted").map(({ name }) => name));
-  return [`the unique rows of ${[...tables].join(", ")} ran out, so the rest of the load was not sent: add rows`];
+  return because(
+    `the unique rows of ${[...tables].join(", ")} ran out, so the rest of the load was not sent`,
+    "add rows",
+  );
 }
 
-function missedIterations({ iterations, generator, state, refusals }: Summary): string[] {
+function missedIterations({ iterations, generator, state, refusals }: Summary): Shortfall[] {
   const { scheduled, lost } = iterations;
   // A run that was ended early drops its remaining iterations on purpose.
   const isExcused = (reason: string): boolean =>
@@ -74,42 +93,52 @@ function missedIterations({ iterations, generator, state, refusals }: Summary): 
     generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
   if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
   const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
-  if (lost <= dropped || refusals?.length) return [reason];
-  return [`${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`];
+  if (lost <= dropped || refusals?.length) return unsent(missed / scheduled, reason);
+  return unsent(missed / scheduled, `${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`);
 }
 
-function lostVuTime({ vuTime, refusals, failedIterations, script, failures = [], agents }: Summary): string[] {
+function lostVuTime({ vuTime, refusals, failedIterations, script, failures = [], agents }: Summary): Shortfall[] {
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
-  const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(lostSeconds / plannedSeconds)})`;
+  const fraction = lostSeconds / plannedSeconds;
+  const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(fraction)})`;
   const crashes = failures.filter(({ kind }) => kind === PROCESS_CRASH);
   if (crashes.length > 0) {
     const { name, reason } = crashes[0]!;
     const count = crashes.reduce((sum, one) => sum + one.count, 0);
     const others = agents.lost > 0 ? ", some of them by agents that were lost" : "";
     const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
-    return [`${what}: that happened ${timesText(count)}, and ${share} were not run${others}`];
+    return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}`);
   }
   // A VU that finds no row waits, so the table is the likely cause and the agents are not.
-  if (failedIterations?.dataExhausted) return [`${share} were not run`];
+  if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
   const causes = script ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
-  return [refusals?.length ? reason : `${reason}; lost VU time belonged to ${causes}: see the agents' logs`];
+  return unsent(
+    fraction,
+    refusals?.length ? reason : `${reason}; lost VU time belonged to ${causes}: see the agents' logs`,
+  );
 }
 
 /** Finds iterations that started, and so look complete in the ledger, but whose requests never left the agent. */
-function unsentRequests({ errors, requests }: Summary): string[] {
+function unsentRequests({ errors, requests }: Summary): Shortfall[] {
   const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
   const { total, bytesSent } = requests;
   const exhausted = countOf("generator");
   if (isTooMuch(exhausted, total, MAX_MISSED_FRACTION)) {
     const share = `${exhausted} of ${total} requests (${percent(exhausted / total)})`;
-    return [`${share} were not sent, because an agent ran out of ports, file descriptors or memory`];
+    return unsent(
+      exhausted / total,
+      `${share} were not sent, because an agent ran out of ports, file descriptors or memory`,
+    );
   }
   // A request also counts as blocked if the target received it and redirected it elsewhere, but then bytes were sent.
   if (countOf("blocked") === 0 || countOf("blocked") + countOf("capture") < total || bytesSent > 0) return [];
-  return ["the run sent no load: its requests were blocked by the plan's targets or by the agents' --allow-target"];
+  return because(
+    "the run sent no load",
+    "its requests were blocked by the plan's targets or by the agents' --allow-target",
+  );
 }
 
 /** Only this many periods are listed, so that a swarm that keeps losing agents does not flood the summary. */

@@ -15,7 +15,7 @@ import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
 import { captureLines, checkLines, failureLines, markedThresholds, stepLines } from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
-import { verdictOf } from "./verdict.ts";
+import { crossedReasons, verdictOf } from "./verdict.ts";
 import { warningsOf, warningText } from "./warnings.ts";
 
 export interface TextOptions extends Pick<Style, "trendCells"> {
@@ -39,7 +39,8 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
     .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
   // Thresholds and warnings have sections of their own.
   const said = [verdict, ...warnings].join("\n");
-  const unsaid = reasons.map(printable).filter((text) => !text.startsWith("threshold ") && !said.includes(text));
+  const crossed = new Set(crossedReasons(untrusted).map(printable));
+  const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
   const listed = select(unsaid, style.limit);
   const sections = [
     [verdict, ...listed.shown.map((text) => `  - ${text}`), ...leftOutLines(listed, "reason", style)],

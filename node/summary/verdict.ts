@@ -7,7 +7,7 @@ import { exitCode, hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
-import { missingLoad } from "./missing-load.ts";
+import { shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
@@ -151,9 +151,7 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
     .map((warning) => ({ text: warningText(warning), brief: warning.topic }));
   if (summary.abort !== undefined && summary.abort.cause !== "script") return deciding;
   const brief = crossedText(summary);
-  const crossed = summary.thresholds.filter(isFailing).map((one) => {
-    return { text: `threshold ${one.metric} ${one.expression} crossed (${measuredText(one, summary)})`, brief };
-  });
+  const crossed = crossedReasons(summary).map((text) => ({ text, brief }));
   const unsent = summary.state === "finished" ? unsentLoad(summary) : [];
   const isAborted = summary.state === "aborted" && summary.abort === undefined;
   const ofTarget = [...crossed, ...(result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [])];
@@ -165,16 +163,18 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   ];
 }
 
+export function crossedReasons(summary: Summary): string[] {
+  const crossed = summary.thresholds.filter(isFailing);
+  return crossed.map((one) => `threshold ${one.metric} ${one.expression} crossed (${measuredText(one, summary)})`);
+}
+
 function unsentLoad(summary: Summary): Reason[] {
   const { lost } = summary.agents;
-  const briefOf = (text: string): string => {
-    const share = /^[\d.]+ of [\d.]+ [\w-]+ \(([\d.]+%)\)/.exec(text)?.[1];
-    if (share === undefined) return text.split(": ")[0]!;
-    return lost > 0
+  const briefOf = (share: string): string =>
+    lost > 0
       ? `${counted(lost, "agent")} lost, so ${share} of the load was not sent`
       : `the generator did not send ${share} of the load`;
-  };
-  return missingLoad(summary).map((text) => ({ text, brief: briefOf(text) }));
+  return shortfallsOf(summary).map(({ text, brief, share }) => ({ text, brief: share ? briefOf(share) : brief }));
 }
 
 /** A threshold on a time may have been crossed through the generator's fault. */

@@ -5,9 +5,10 @@
 // turn to the keepers only if that takes long.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { BlobNetwork, BlobSource, Reachable } from "../../mesh/network.ts";
-import type { BlobRef, Diagnostic, Plan } from "../../plan/types.ts";
+import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { BlobStore } from "./blob-store.ts";
 import { type Attempt, Download } from "./download.ts";
 import { sizeText } from "./limits.ts";
@@ -79,10 +80,10 @@ export class SwarmFiles implements BlobSource {
    * Makes sure that this agent and its peers have the files of a plan that is about to be published. Returns an error
    * for each file that nobody has. Throws UNREACHABLE if there is no room, or if no other agent takes a copy.
    */
-  async prepare(plan: Plan): Promise<Diagnostic[]> {
+  async prepare(plan: Plan): Promise<PlanDiagnostic[]> {
     const tooLarge = this.sizeRefusalOf(plan);
     if (tooLarge !== null) return [{ path: "files", line: 1, column: 1, message: tooLarge }];
-    const faults: Diagnostic[] = [];
+    const faults: PlanDiagnostic[] = [];
     await eachAtOnce(Object.entries(plan.files ?? {}), async ([name, file]) => {
       const peers = () => [...this.#keepersOf(file), ...this.#neighbours()];
       if (!this.#store.renew(file) && !(await this.#find(file, peers))) {

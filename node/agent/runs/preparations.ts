@@ -1,13 +1,14 @@
 // Gets this agent ready for a run: it checks that the agent may run it, fetches its files and reads its secrets.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { RunSpec } from "../../core/records.ts";
 import { networkOf } from "../../load/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../load/base/resources.ts";
 import type { LoadEngine } from "../../load/engine.ts";
 import { secretNames } from "../../plan/secret-names.ts";
-import type { Diagnostic, Plan } from "../../plan/types.ts";
+import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../../tools/table.ts";
 import type { BlobStore } from "../files/blob-store.ts";
 import type { SwarmFiles } from "../files/swarm-files.ts";
@@ -58,7 +59,7 @@ export class Preparations {
    * Returns the reasons why this agent could not run a plan that is being published to it. If there are none, other
    * agents hold the plan's files too. Throws UNREACHABLE.
    */
-  async beforePublishing(wanted: Wanted): Promise<Diagnostic[]> {
+  async beforePublishing(wanted: Wanted): Promise<PlanDiagnostic[]> {
     const { plan } = wanted;
     try {
       this.#checkScript(wanted);

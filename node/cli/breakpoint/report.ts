@@ -20,8 +20,8 @@ const byRate = (steps: readonly Step[]): Step[] => steps.toSorted((a, b) => a.ra
 
 export function stepLine(step: Step, number: number): string {
   const figures = `${loadText(step.rate, step)}, p95 ${duration(step.p95)}, ${failedText(step)} failed`;
-  // The reason of a step without thresholds begins with the same share.
-  const reason = step.reason?.replace(/^\S+ of the requests failed; /, "");
+  // The figures already have the share of failed requests.
+  const reason = step.topFailure === undefined ? step.reason : `mostly ${step.topFailure}`;
   return printable(`step ${number}: ${step.passed ? "✓" : "✗"} ${figures}${step.passed ? "" : ` (${reason})`}`);
 }
 

@@ -28,6 +28,8 @@ export interface Step extends Tried {
   /** Both are present if the step failed. */
   readonly limitedBy?: "target" | "generator";
   readonly reason?: string;
+  /** The most frequent failure is present if the step failed because of `failedFraction`. */
+  readonly topFailure?: string;
 }
 
 export interface Breakpoint extends Bounds {
@@ -84,24 +86,31 @@ function isSaturated({ series, errors, iterations }: Summary): boolean {
   return isBusy || errors.some(({ kind }) => kind === "generator") || (iterations.dropped["no_connection"] ?? 0) > 0;
 }
 
-function failureOf(summary: Summary, failedFraction: number): Required<Pick<Step, "limitedBy" | "reason">> | null {
+type StepFailure = Pick<Step, "limitedBy" | "reason" | "topFailure">;
+
+function failureOf(summary: Summary, failedFraction: number): StepFailure | null {
   const missing = whyRateNotMet(summary);
   // A saturated generator delays its own measurements, so the thresholds then say nothing about the target.
   if (missing !== null && isSaturated(summary)) return { limitedBy: "generator", reason: missing };
   const reason = targetReason(summary, failedFraction);
-  return reason === null ? null : { limitedBy: "target", reason };
+  return reason === null ? null : { limitedBy: "target", ...reason };
 }
 
-function targetReason({ thresholds, failures = [], requests }: Summary, failedFraction: number): string | null {
-  const top = failures[0] === undefined ? "" : `; mostly ${causeOf(failures[0])}`;
+function targetReason({ thresholds, failures = [], requests }: Summary, failedFraction: number): StepFailure | null {
+  const topFailure = failures[0] && causeOf(failures[0]);
+  const top = topFailure === undefined ? "" : `; mostly ${topFailure}`;
   const crossed = thresholds.find(isFailing);
-  if (crossed !== undefined)
-    return `${crossed.metric} ${crossed.expression} ${crossed.value === null ? "has no value" : `is ${trim(crossed.value)}`}${top}`;
+  if (crossed !== undefined) {
+    const value = crossed.value === null ? "has no value" : `is ${trim(crossed.value)}`;
+    return { reason: `${crossed.metric} ${crossed.expression} ${value}${top}` };
+  }
   // Thresholds cannot see a request that never ended.
   const hasThresholds = thresholds.some(({ level }) => level !== "warn");
   const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
   if (!(fraction >= MAX_FAILED_FRACTION)) return null;
-  return `${failureShare(fraction, 1)} of the requests ${hasThresholds ? "got no response" : `failed${top}`}`;
+  const share = `${failureShare(fraction, 1)} of the requests`;
+  if (hasThresholds) return { reason: `${share} got no response` };
+  return { reason: `${share} failed${top}`, ...(topFailure && { topFailure }) };
 }
 
 export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, isPartial: boolean): Breakpoint {

@@ -1,10 +1,10 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
 import type { RunView } from "../../agent/run-view.ts";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import type { Diagnostic } from "../../plan/types.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
 import { type Timeout, whileAlive } from "./liveness-timeout.ts";
 
@@ -68,9 +68,9 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 /** An agent rejected the request with a 4xx status. If the request was a plan, `faults` lists the plan's errors. */
 export class RefusedError extends LoadswarmError {
   readonly status: number;
-  readonly faults: readonly Diagnostic[];
+  readonly faults: readonly PlanDiagnostic[];
 
-  constructor(base: string, status: number, message: string, hint: unknown, faults: readonly Diagnostic[]) {
+  constructor(base: string, status: number, message: string, hint: unknown, faults: readonly PlanDiagnostic[]) {
     const detail =
       typeof hint === "string" && hint !== "" ? printable(hint) : `This error came from the agent at ${base}.`;
     super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
@@ -252,7 +252,7 @@ function parseObject(text: string): Record<string, unknown> | null {
   }
 }
 
-function diagnosticsOf(value: unknown): Diagnostic[] {
+function diagnosticsOf(value: unknown): PlanDiagnostic[] {
   if (!Array.isArray(value)) return [];
   return value.slice(0, 100).map((each) => ({
     path: printable(String(each?.path ?? "")),

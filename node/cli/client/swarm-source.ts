@@ -54,19 +54,16 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
   const caller = (request: Call) => client.call(request);
   // Logs and samples are polled, so one round is enough. An agent's error about a member would be that of any other.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
-  let hasLogs = true;
   return {
     run,
     async logs(after) {
       const none = { lines: [], next: after };
-      if (!hasLogs) return none;
       try {
         const page = await askAny({ method: "GET", path: `${runPath(run)}/logs?after=${after}` });
         return Array.isArray(page["lines"]) ? (page as unknown as LogPage) : none;
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
-        // An agent of the first release lacks the route. After any other failure, the next poll asks again.
-        hasLogs = !error.message.includes("there is no route");
+        // The next poll asks again.
         return none;
       }
     },

@@ -1,12 +1,11 @@
 // Loads what a command was given to run, and words the loader's diagnostics for a terminal.
 
-import { PlacedError } from "../../common/diagnostic.ts";
+import { PlacedError, type PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { type LoadResult, type Loaded, load } from "../../loader/load.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import type { Origin } from "../../loader/source.ts";
-import type { Diagnostic as PlanDiagnostic } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
 import { printLogLine } from "../script/console.ts";
 import { printWarning } from "../warnings.ts";

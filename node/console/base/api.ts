@@ -1,6 +1,6 @@
 // Calls the API of the agent that served the page. The browser adds the token that the user gave it.
 
-import type { Problem } from "../../common/console-api.ts";
+import type { Diagnostic } from "../../common/diagnostic.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import { printableLines } from "../../common/printable.ts";
 
@@ -13,9 +13,9 @@ const READ_TIMEOUT_MS = 15_000;
 export class ApiError extends Error {
   /** The status is 0 if no response arrived. */
   readonly status: number;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Diagnostic[];
 
-  constructor(status: number, problems: readonly Problem[]) {
+  constructor(status: number, problems: readonly Diagnostic[]) {
     super(problems[0]!.message);
     this.status = status;
     this.problems = problems;
@@ -61,14 +61,14 @@ export function parsed<T>(text: string): T {
   return JSON.parse(text, (_key, value) => (typeof value === "string" ? printableLines(value) : value));
 }
 
-export function problemsOf(error: unknown): readonly Problem[] {
+export function problemsOf(error: unknown): readonly Diagnostic[] {
   return error instanceof ApiError ? error.problems : [{ message: String(error) }];
 }
 
 /** Returns null for a body that is not the agent's, such as the error page of a proxy. */
-function problemsIn(text: string): readonly Problem[] | null {
+function problemsIn(text: string): readonly Diagnostic[] | null {
   try {
-    const { error, hint, faults } = parsed<{ error?: string; hint?: string; faults?: Problem[] }>(text);
+    const { error, hint, faults } = parsed<{ error?: string; hint?: string; faults?: Diagnostic[] }>(text);
     if (faults?.length) return faults;
     return error === undefined ? null : [{ message: error, ...(hint ? { hint } : {}) }];
   } catch {

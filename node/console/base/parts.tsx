@@ -1,7 +1,7 @@
 // Provides the small components that all views share.
 
 import type { ComponentChildren, VNode } from "preact";
-import type { Problem } from "../../common/console-api.ts";
+import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Outcome } from "../../summary/outcome.ts";
 import { sentence } from "./words.ts";
 
@@ -51,7 +51,7 @@ export function Tabs({ label, tabs }: { label: string; tabs: readonly Tab[] }): 
 }
 
 interface ProblemsProps {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Diagnostic[];
   readonly tone?: Tone;
   /** With this function, each position is a button. */
   readonly goTo?: ((line: number, column: number) => void) | undefined;

@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { Problem } from "../../common/console-api.ts";
+import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { trim } from "../../summary/format.ts";
 import { problemsOf, runPath, send, startRun } from "../base/api.ts";
@@ -31,7 +31,7 @@ export function isPaused({ changes }: Summary): boolean {
 }
 
 export function Controls({ summary, changed }: { summary: Summary; changed(): void }): VNode {
-  const [problems, setProblems] = useState<readonly Problem[]>([]);
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
   const [sent, setSent] = useState<{ text: string; changes: number } | null>(null);
   const [path, by, changes] = [runPath(summary.run), scalesBy(summary), summary.changes ?? []];
   const act = (text: string, request: Promise<unknown>): void => {
@@ -94,7 +94,7 @@ export function Controls({ summary, changed }: { summary: Summary; changed(): vo
 }
 
 export function RunAgain({ run }: { run: string }): VNode {
-  const [problems, setProblems] = useState<readonly Problem[]>([]);
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
   const [isStarting, setStarting] = useState(false);
   const start = async (): Promise<void> => {
     setProblems([]);

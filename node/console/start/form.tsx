@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
-import type { Problem } from "../../common/console-api.ts";
+import type { Diagnostic } from "../../common/diagnostic.ts";
 import { problemsOf, startRun } from "../base/api.ts";
 import { linkTo, useStored } from "../base/browser.ts";
 
@@ -81,7 +81,7 @@ export function uploadOf(source: string, options: Options, files: Iterable<reado
 }
 
 /** The agent's messages name flags, where the user has filled in fields. */
-export function inTermsOfFields(problems: readonly Problem[]): Problem[] {
+export function inTermsOfFields(problems: readonly Diagnostic[]): Diagnostic[] {
   const reworded = (text: string) =>
     text.replace(/--([a-z-]+)/g, (flag, name: Name) => (Object.hasOwn(LABELS, name) ? `“${LABELS[name]}”` : flag));
   return problems.map((one) => ({ ...one, message: reworded(one.message), hint: reworded(one.hint ?? "") }));
@@ -90,7 +90,7 @@ export function inTermsOfFields(problems: readonly Problem[]): Problem[] {
 /** Returns a function that starts a run and goes to it, and the state of the last attempt. */
 export function useStart(route = "start") {
   const [isBusy, setBusy] = useState(false);
-  const [problems, setProblems] = useState<readonly Problem[]>([]);
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
   const start = async (upload: FormData | string): Promise<void> => {
     if (isBusy) return;
     setBusy(true);

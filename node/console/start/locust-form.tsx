@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
-import type { Problem } from "../../common/console-api.ts";
+import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { FilledLocustForm, LocustForm as Form, OwnOption } from "../../common/locust-form.ts";
 import { problemsOf, send } from "../base/api.ts";
 import { Empty, Notice, Problems } from "../base/parts.tsx";
@@ -10,7 +10,7 @@ import { Field, type Fields, StartButton, useStart, withUnit } from "./form.tsx"
 
 export function LocustForm(): VNode {
   const [form, setForm] = useState<Form | null>(null);
-  const [problems, setProblems] = useState<readonly Problem[]>([]);
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
   useEffect(() => void send<Form>("GET", "locustfile").then(setForm, (error) => setProblems(problemsOf(error))), []);
   if (problems.length > 0) return <Problems problems={problems} />;
   return form === null ? <Empty>Loading…</Empty> : <Filled form={form} />;

@@ -3,6 +3,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { EncodingError, decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
@@ -10,7 +11,7 @@ import { LIMITS } from "../../plan/defaults.ts";
 import { fileReferences, hasIdentityRows } from "../../plan/files.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
-import type { Diagnostic, Plan } from "../../plan/types.ts";
+import type { Plan } from "../../plan/types.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBoundedBytes } from "./bounded-file.ts";
 import { withEmbeddedProtos } from "./proto-embedding.ts";
@@ -33,7 +34,7 @@ export interface LoadedPlan {
   /** The content of each entry of the plan's `files`, by its SHA-256. */
   readonly blobs: ReadonlyMap<string, Uint8Array>;
   /** The warnings name what is valid but probably not meant. */
-  readonly warnings: readonly Diagnostic[];
+  readonly warnings: readonly PlanDiagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
   readonly basePath?: string;
 }
@@ -70,7 +71,7 @@ export function loadPlanText(text: string, source: TextSource): LoadedPlan {
 }
 
 /** Returns the warnings that only the files brought to light. The cells of a CSV file are data, whatever they hold. */
-function foundWithFiles(warnings: readonly Diagnostic[], before: readonly Diagnostic[]): Diagnostic[] {
+function foundWithFiles(warnings: readonly PlanDiagnostic[], before: readonly PlanDiagnostic[]): PlanDiagnostic[] {
   const known = new Set(before.map(({ message }) => message));
   return warnings.filter(({ path, message }) => path !== "" && !known.has(message) && !/^data.*\.rows\[/.test(path));
 }
@@ -97,7 +98,7 @@ function withProtoFiles(document: string, { name: file, folder }: FileSource, fi
 }
 
 /** Maps the diagnostics of the inlined document back to positions in the user's text, and sorts them by position. */
-function placedIn(text: string, faults: readonly Diagnostic[]): Diagnostic[] {
+function placedIn(text: string, faults: readonly PlanDiagnostic[]): PlanDiagnostic[] {
   const source = readYaml(text);
   const placed = faults.map((diagnostic) => ({
     ...diagnostic,

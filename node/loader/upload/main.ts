@@ -4,7 +4,7 @@
 import fs, { writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join, relative, resolve, sep } from "node:path";
-import type { LoadedUpload, Problem, UploadJob } from "../../common/console-api.ts";
+import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { LogLine } from "../../load/base/resources.ts";
@@ -26,7 +26,7 @@ syncBuiltinESMExports();
 
 async function loadUpload({ contentType, scriptRefusal, python, results }: UploadJob): Promise<LoadedUpload> {
   const { source, values } = await unpack(process.stdin, contentType);
-  const logged: Problem[] = [];
+  const logged: Diagnostic[] = [];
   const onLog = ({ level, text }: LogLine): void => {
     if (level !== "debug" && logged.length < MAX_LOG_LINES) logged.push({ message: `${level.toUpperCase()} ${text}` });
   };
@@ -35,7 +35,7 @@ async function loadUpload({ contentType, scriptRefusal, python, results }: Uploa
   const result = await load(source, { ...values, python }, { origin: "upload", scriptRefusal: refusal, onLog }).catch(
     (error: NodeJS.ErrnoException) => Promise.reject(error.code === "ERR_ACCESS_DENIED" ? notUploaded : error),
   );
-  const listed = (wanted: Diagnostic["severity"]): Problem[] =>
+  const listed = (wanted: Diagnostic["severity"]): Diagnostic[] =>
     result.diagnostics.filter(({ severity }) => severity === wanted).map((each) => problemOf(each, source));
   const warnings = [...logged, ...listed("warning")];
   if (!result.ok) return { ok: false, faults: listed("error"), warnings };
@@ -53,7 +53,7 @@ function refused(error: unknown): LoadedUpload {
 }
 
 /** The console can go to a line of the main file only, so the place in any other file becomes part of the message. */
-function problemOf(diagnostic: Omit<Diagnostic, "severity">, main: string): Problem {
+function problemOf(diagnostic: Diagnostic, main: string): Diagnostic {
   const { file, line, column = 1, path, message, hint } = diagnostic;
   // A URL has no lines, and no keys that the user wrote.
   if (main.includes("://") && path !== undefined) return { message };

@@ -106,11 +106,12 @@ function withoutBasePath(written: Values, step: RequestStep, basePath: string, p
   if (basePath === "" || destination === "to") return [];
   const key = present(written, keys)[0]!;
   const url = written[key] as string;
-  const skipped = `does not get the target's base path ${basePath}, because`;
-  if (destination === "method" && !ORIGIN.test(url))
-    return [{ path: [...path, key], message: `${skipped} the path of a gRPC call is its method` }];
-  if (!url.startsWith("{{")) return [];
-  return [{ path: [...path, key], message: `${skipped} it begins with a variable; begin it with / to get it` }];
+  const skipped = (why: string): Problem[] => {
+    const message = `does not get the target's base path ${basePath}, because ${why}`;
+    return [{ path: [...path, key], message, topic: "base-path-skipped" }];
+  };
+  if (destination === "method" && !ORIGIN.test(url)) return skipped("the path of a gRPC call is its method");
+  return url.startsWith("{{") ? skipped("it begins with a variable; begin it with / to get it") : [];
 }
 
 function renamedThresholds(

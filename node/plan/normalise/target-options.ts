@@ -6,9 +6,6 @@ import type { Target } from "../syntax/url.ts";
 
 type Values = Record<string, unknown>;
 
-export const TARGET_URL_IGNORED =
-  "is set, so --target-url (LOADSWARM_TARGET_URL) is ignored; use --target to replace it";
-
 export interface TargetOptions {
   /** The target to use if the plan names none. The target becomes part of the canonical document. */
   readonly defaultTarget?: string;
@@ -37,7 +34,8 @@ export function chooseTarget(values: Values, { target, defaultTarget }: TargetOp
       base === defaultTarget ? [] : about("is taken from --target-url without its query; put that in the steps");
     if (!hasOwn) return { ...kept, values: { ...values, target: base }, warnings: dropped };
     if (isSame(values["target"], defaultTarget)) return kept;
-    return { ...kept, warnings: about(TARGET_URL_IGNORED) };
+    const message = "is set, so --target-url (LOADSWARM_TARGET_URL) is ignored; use --target to replace it";
+    return { ...kept, warnings: [{ path: ["target"], message, topic: "target-url-ignored" }] };
   }
   const own = (hasOwn ? [values["target"]].flat() : []).map(readTarget);
   if (own.length > 1) {

@@ -1,16 +1,15 @@
 // Gives the errors in a plan their positions, sorts them, and formats them like compiler diagnostics.
 
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { printable } from "../../common/printable.ts";
 import { LIMITS } from "../defaults.ts";
-import type { Diagnostic } from "../types.ts";
 import { isCredentialName, MASK, maskSelector, maskText } from "./secrets.ts";
 
 export type Path = readonly (string | number)[];
 
 /** An error whose line and column are not known yet. `atKey` is true if the key is wrong rather than its value. */
-export interface Problem {
+export interface Problem extends Pick<PlanDiagnostic, "message" | "topic"> {
   readonly path: Path;
-  readonly message: string;
   readonly atKey?: boolean;
 }
 
@@ -38,17 +37,24 @@ export function toDiagnostics(
   problems: readonly Problem[],
   locate: (problem: Problem) => Position,
   kind: "errors" | "warnings" = "errors",
-): Diagnostic[] {
-  const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem): Diagnostic => {
+): PlanDiagnostic[] {
+  const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem): PlanDiagnostic => {
     const { line, column } = locate(problem);
+    const { topic } = problem;
     const path = problem.path.map((key) => (typeof key === "string" ? maskSelector(key) : key));
-    return { path: pathText(path), line, column, message: maskedMessageOf(problem) };
+    return { path: pathText(path), line, column, message: maskedMessageOf(problem), ...(topic && { topic }) };
   });
   diagnostics.sort((a, b) => a.line - b.line || a.column - b.column);
   const rest = problems.length - diagnostics.length;
   const last = diagnostics.at(-1);
   if (rest > 0 && last !== undefined)
-    diagnostics.push({ ...last, path: "", message: `and ${rest} more ${kind}, not listed`, omitted: rest });
+    diagnostics.push({
+      path: "",
+      line: last.line,
+      column: last.column,
+      message: `and ${rest} more ${kind}, not listed`,
+      omitted: rest,
+    });
   return diagnostics;
 }
 
@@ -62,7 +68,7 @@ function maskedMessageOf({ path, message }: Problem): string {
 }
 
 /** Formats each diagnostic as one line: `file:line:column path: message`. */
-export function formatDiagnostics(file: string, diagnostics: readonly Diagnostic[]): string {
+export function formatDiagnostics(file: string, diagnostics: readonly PlanDiagnostic[]): string {
   return diagnostics
     .map(({ path, line, column, message }) => `${file}:${line}:${column} ${path === "" ? "" : `${path}: `}${message}`)
     .map(printable)

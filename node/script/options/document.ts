@@ -1,8 +1,9 @@
 // Builds the plan document of a script from its options, and words the plan's diagnostics in terms of those options.
 
 import { createHash } from "node:crypto";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { BY_SCENARIO_ONLY, readSelector } from "../../plan/syntax/thresholds.ts";
-import type { BlobRef, CustomMetricType, Diagnostic } from "../../plan/types.ts";
+import type { BlobRef, CustomMetricType } from "../../plan/types.ts";
 import type { Warn } from "./combine.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
 import { tlsOf } from "./tls.ts";
@@ -106,7 +107,7 @@ function unlessEmpty(entries: Entries): Entries | undefined {
 const SHORTCUTS: Readonly<Record<string, string>> = { maxDuration: "duration", startVUs: "vus" };
 
 /** Returns a diagnostic of the document as a sentence that begins with the option that it comes from. */
-export function inTermsOfOptions({ path, message }: Diagnostic, options: Readonly<Entries>): string {
+export function inTermsOfOptions({ path, message }: PlanDiagnostic, options: Readonly<Entries>): string {
   if (usesShortcuts(options) && path.startsWith("scenarios.default")) {
     const key = path.slice("scenarios.default.".length);
     return `${SHORTCUTS[key] ?? (key || "the scenario")} ${message}`;

@@ -1,7 +1,7 @@
 // Reports the notes about an Artillery file, and the errors of its plan, at the lines of that file.
 
+import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
 import { type Path, toDiagnostics } from "../../../plan/syntax/diagnostics.ts";
-import type { Diagnostic } from "../../../plan/types.ts";
 import { PlanError } from "../../plan-error.ts";
 import type { Note, Place } from "./notes.ts";
 import type { Script } from "./script.ts";
@@ -29,7 +29,7 @@ export function originOf(plan: Values, at: Place, path: string): Path {
 }
 
 /** Returns the notes in the order of their lines, without repetitions. */
-export function placed(script: Script, notes: readonly Note[]): (Diagnostic & { readonly file: string })[] {
+export function placed(script: Script, notes: readonly Note[]): (PlanDiagnostic & { readonly file: string })[] {
   const distinct = new Map(notes.map((note) => [JSON.stringify([note.path, note.message]), note]));
   const shown = [...Map.groupBy(distinct.values(), ({ message }) => message).values()].flatMap((same) => {
     const more = same.length - MAX_REPEATS;
@@ -42,7 +42,10 @@ export function placed(script: Script, notes: readonly Note[]): (Diagnostic & { 
   );
 }
 
-export function withoutFile({ file: _file, ...diagnostic }: Diagnostic & { readonly file: string }): Diagnostic {
+export function withoutFile({
+  file: _file,
+  ...diagnostic
+}: PlanDiagnostic & { readonly file: string }): PlanDiagnostic {
   return diagnostic;
 }
 

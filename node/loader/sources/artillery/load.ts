@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
-import type { Diagnostic } from "../../../plan/types.ts";
 import { type LoadedPlan, loadPlanText } from "../../files/plan-file.ts";
 import type { ArtilleryFlags } from "../../options/artillery-options.ts";
 import { PlanError } from "../../plan-error.ts";
@@ -84,7 +84,7 @@ function validated(
   warn: Context["warn"],
 ): LoadedPlan {
   const { file } = script;
-  const noteOf = ({ path, message }: Diagnostic): Note => ({
+  const noteOf = ({ path, message }: PlanDiagnostic): Note => ({
     path: originOf(converted.plan, converted.at, path),
     message,
     isRefusal: false,
@@ -97,7 +97,7 @@ function validated(
     throw error instanceof PlanError ? errorOf(script, error.faults.map(noteOf)) : error;
   }
   // The converter has put the whole target before each URL that begins with a variable and needs it.
-  const ofPlan = loaded.warnings.filter(({ message }) => !message.startsWith("does not get the target's base path"));
+  const ofPlan = loaded.warnings.filter(({ topic }) => topic !== "base-path-skipped");
   const warnings = placed(script, [...converted.at.notes, ...ofPlan.map(noteOf)]);
   for (const warning of warnings) warn(warning);
   const files = [...script.otherFiles, ...converted.paths, ...loaded.files];

@@ -1,7 +1,6 @@
 // Reads a plan in YAML or JSON.
 
 import { dirname } from "node:path";
-import { TARGET_URL_IGNORED } from "../../../plan/normalise/target-options.ts";
 import { loadPlanText } from "../../files/plan-file.ts";
 import { checkTarget, variablesOf } from "../../options/checks.ts";
 import type { Reader } from "../../source.ts";
@@ -20,7 +19,7 @@ export const read: Reader = (input, context) => {
   });
   for (const warning of loaded.warnings) {
     // An agent uses --target-url for POST /tests, whatever the plan's target is.
-    if (origin === "user" || warning.message !== TARGET_URL_IGNORED) context.warn({ file: input.name, ...warning });
+    if (origin === "user" || warning.topic !== "target-url-ignored") context.warn({ file: input.name, ...warning });
   }
   return withOverrides(input, loaded, context);
 };
