@@ -151,8 +151,7 @@ export class Agent {
       inputsOf: (run) => this.#support?.preparations.inputsOf(run) ?? NO_INPUTS,
       wantsSamples: (plan) => this.samples.areWantedFor(plan),
       onSamples: (run, batch) => this.samples.take(run, batch),
-      onAbort: (run, reason, isException) =>
-        this.#shell.input({ kind: "abort", run, reason, ...(isException && { exception: true }) }),
+      onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
       gather: (run) => this.#gather(run),
       onQuit: (run) => this.#shell.input({ kind: "abort", run, reason: "", isFinished: true }),
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),

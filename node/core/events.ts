@@ -9,17 +9,7 @@ import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Frame } from "./frame.ts";
-import type {
-  Abort,
-  LineageId,
-  LogLine,
-  MemberId,
-  MemberRecord,
-  Phase,
-  PhaseOutcome,
-  RunId,
-  RunRecord,
-} from "./records.ts";
+import type { LineageId, LogLine, MemberId, MemberRecord, Phase, PhaseOutcome, RunId, RunRecord } from "./records.ts";
 import type { Summary } from "./summary-type.ts";
 
 /** An agent describes itself with these values when it starts. */
@@ -113,7 +103,13 @@ export type In =
   /** Answers a `runPhase` effect. */
   | { readonly kind: "phaseEnded"; readonly run: RunId; readonly phase: Phase; readonly result: PhaseResult }
   /** A script has called `test.abort()` on this agent, or with `isFinished` a locustfile `runner.quit()`. */
-  | ({ readonly kind: "abort"; readonly run: RunId; readonly isFinished?: true } & Omit<Abort, "cause">)
+  | {
+      readonly kind: "abort";
+      readonly run: RunId;
+      readonly reason: string;
+      readonly isFinished?: true;
+      readonly isException?: boolean | undefined;
+    }
   | { readonly kind: "log"; readonly run: RunId; readonly lines: readonly Pick<LogLine, "level" | "text">[] }
   | ({ readonly kind: "observed"; readonly run: RunId } & Observation)
   | { readonly kind: "leave" };

@@ -263,6 +263,6 @@ export class Phases {
   }
 }
 
-function abortByScript({ reason, exception }: Omit<Abort, "cause">): Abort {
-  return { cause: "script", reason: reason.slice(0, MAX_REASON_LENGTH), ...(exception && { exception }) };
+function abortByScript({ reason, isException }: Extract<In, { kind: "abort" }>): Abort {
+  return { cause: "script", reason: reason.slice(0, MAX_REASON_LENGTH), ...(isException && { exception: true }) };
 }
