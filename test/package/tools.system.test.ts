@@ -9,7 +9,7 @@ import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { OUTPUTS } from "../../node/cli/args/common-options.ts";
 import { AgentProcesses, untilMembers, withoutSettings } from "../../node/cli/local/spawn-agents.ts";
-import { SOURCES } from "../../node/loader/table.ts";
+import { TOOLS } from "../../node/tools/table.ts";
 import { startTarget } from "../load/support.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
@@ -85,7 +85,7 @@ async function summaryOf(kind, command, ...flags) {
 const needsOf = (kind) => ({ skip: kind === "locust" && LOCUST_2.skip });
 
 it("every kind of test and every file of the summary is tried here", () => {
-  assert.deepEqual(Object.keys(KINDS).sort(), SOURCES.map(({ kind }) => kind).sort());
+  assert.deepEqual(Object.keys(KINDS).sort(), TOOLS.flatMap((tool) => tool.sources().map(({ kind }) => kind)).sort());
   const files = OUTPUTS.filter(({ value }) => value === "FILE").map(({ name }) => name);
   assert.deepEqual(Object.keys(SUMMARY_FILES).sort(), files.sort());
 });
