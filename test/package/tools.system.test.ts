@@ -103,15 +103,14 @@ describe("the installed package alone", () => {
   });
 });
 
-const release = "a9b49108d735f667cdc7ae73dd88978433f7f60a";
-const skip = process.env["CI"] === undefined && !hasReleasedCommit(release) && "the last release is not in this clone";
+const skip = process.env["CI"] === undefined && !hasReleasedCommit() && "the last release is not in this clone";
 
 describe("two agents of the installed package and one of the last release", { skip }, () => {
   const ours = new AgentProcesses(installed.launcher);
   let released, first, elder;
 
   before(async () => {
-    released = new AgentProcesses(checkOutRelease(join(cwd, "release"), release));
+    released = new AgentProcesses(checkOutRelease(join(cwd, "release")));
     const flags = ["--workers", "1", "--allow-scripts"];
     first = await ours.start({ env, name: "first", join: [], flags });
     elder = await released.start({ env, name: "elder", join: [first.listen], flags });
