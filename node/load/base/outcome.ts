@@ -1,7 +1,7 @@
 // Classifies the error of a failed request as one of the fixed ERROR_KINDS, and words its reason.
 
 import { getSystemErrorMessage } from "node:util";
-import { ERROR_KINDS, type ErrorKind } from "../../metrics/results.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
 import { CLOSED, type ErrorDetail, errorDetail, withoutValues } from "./error-details.ts";
 
 /** An error whose kind and reason are already known where it is thrown. */
@@ -139,10 +139,4 @@ function descriptionOf(error: Error & { errno?: unknown; reason?: unknown }): st
   if (typeof error.reason === "string") return error.reason;
   // Node appends advice about its own options to some verification errors.
   return withoutValues(error.message.split(";", 1)[0]!);
-}
-
-const INDEX = new Map(ERROR_KINDS.map((kind, index) => [kind, index]));
-
-export function errorIndex(kind: ErrorKind): number {
-  return INDEX.get(kind)!;
 }
