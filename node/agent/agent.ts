@@ -413,11 +413,7 @@ export class Agent {
         self: this.member,
         network: this.#network.calls,
         log: this.log,
-        // The first release has no history.
-        members: () =>
-          machine
-            .memberShares()
-            .flatMap(({ member, state }) => (state === "alive" && machine.levelOf(member.id) > 0 ? [member] : [])),
+        members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
         gather: (run) => this.#gather(run),
       });

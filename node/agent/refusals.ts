@@ -60,12 +60,6 @@ export function notScaled(run: string, because: Extract<Reply, { kind: "notScale
         `"${run}" has ended, or will end before the change could take effect`,
         "publish its plan again",
       );
-    case "tooOld":
-      return new LoadswarmError(
-        "RUN_FIXED",
-        `"${run}" cannot ramp at a spawn rate, because some agents are too old`,
-        "leave the spawn rate out, or upgrade the agents that `loadswarm status` marks as outdated",
-      );
     case "tooOften":
       return new LoadswarmError(
         "RUN_FIXED",

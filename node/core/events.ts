@@ -119,7 +119,7 @@ export type Reply =
   | { readonly kind: "stopped"; readonly runs: readonly RunId[] }
   | { readonly kind: "scaled"; readonly run: RunRecord; readonly fromMs: number | null }
   /** The run ends before the change would take effect, or it has reached the limit of rate changes. */
-  | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" | "tooOld" }
+  | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
   /** This agent sees no majority of its swarm, so the majority would not receive the change or the new run. */
   | { readonly kind: "noQuorum" }
   | { readonly kind: "summary"; readonly summary: Summary }

@@ -58,7 +58,7 @@ export interface RunSpec {
    * node/wire.
    */
   readonly permit?: string;
-  /** Only agents of at least this protocol level take part in the run. It is absent if every release can. */
+  /** Only agents of at least this protocol level take part in the run. The previous release omits it for simple plans. */
   readonly level?: number;
 }
 

@@ -15,9 +15,6 @@ import { canRun, tooOldIn } from "../view/levels.ts";
 
 type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" }>;
 
-/** An agent below this protocol level would follow the factor of a change and not its ramp. */
-const RAMP_LEVEL = 2;
-
 export class Publisher {
   readonly #self: MemberId;
   readonly #startLeadMs: number;
@@ -107,8 +104,6 @@ export class Publisher {
     // A waiting run has no start time yet, so the factor applies from its beginning.
     const fromMs = startAtMs === null ? null : Math.max(startAtMs, nowMs + this.#startLeadMs / 2);
     if (endAtMs(run) <= (fromMs ?? nowMs)) return { kind: "notScaled", because: "over" };
-    if (ramp && tooOldIn(this.#membership.agreement.view, { level: RAMP_LEVEL }).length > 0)
-      return { kind: "notScaled", because: "tooOld" };
     // Without a majority, the members that generate the load would receive the change long after it was due.
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "noQuorum" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));

@@ -19,7 +19,10 @@ export interface ScriptParts {
   /** The options after `combineOptions`. */
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
-  /** Names what the script needs agents of protocol level 2 for. */
+  /**
+   * Names what the script needs protocol level 2 for. No agent reads this any more, but the previous release writes it
+   * into the plan, and agents recognise their own script by the hash of its plan.
+   */
   readonly levelTwo?: readonly string[];
   /** Only under `loadswarm k6` do VUs ramp exactly as in k6, because agents of release 0.2.0 cannot do that. */
   readonly isK6Command?: boolean;
