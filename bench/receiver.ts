@@ -6,9 +6,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createHttpPost } from "../node/metrics/remote-write/http-post.ts";
-import { RemoteWriteSender } from "../node/metrics/remote-write/sender.ts";
-import { SeriesTable } from "../node/metrics/remote-write/series-table.ts";
+import { createHttpPost } from "../node/outputs/remote-write/http-post.ts";
+import { RemoteWriteSender } from "../node/outputs/remote-write/sender.ts";
+import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
 import { freePort } from "./peers/target.ts";
 import { busySketch, COUNTERS, HISTOGRAMS, read } from "./remote-write.ts";
 

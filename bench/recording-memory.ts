@@ -1,13 +1,13 @@
 // Runs one memory probe of recording.ts in a process of its own, and prints its result in bytes.
 
-import { SharedClock } from "../node/load/base/clock.ts";
-import { allocateArena } from "../node/load/recording/arena.ts";
-import { Recorder } from "../node/load/recording/recorder.ts";
-import { allocateSeries } from "../node/load/recording/series-layout.ts";
-import { shapeOf } from "../node/load/recording/shape.ts";
-import { Precision } from "../node/load/threads/precision.ts";
-import { spawnThread } from "../node/load/threads/spawn.ts";
-import { ThreadPool } from "../node/load/threads/thread-pool.ts";
+import { SharedClock } from "../node/engine/base/clock.ts";
+import { allocateArena } from "../node/engine/recording/arena.ts";
+import { Recorder } from "../node/engine/recording/recorder.ts";
+import { allocateSeries } from "../node/engine/recording/series-layout.ts";
+import { shapeOf } from "../node/engine/recording/shape.ts";
+import { Precision } from "../node/engine/threads/precision.ts";
+import { spawnThread } from "../node/engine/threads/spawn.ts";
+import { ThreadPool } from "../node/engine/threads/thread-pool.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import { CIRCLE } from "../node/plan/schedule/stripe.ts";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
-import { allocateArena, Arena } from "../node/load/recording/arena.ts";
+import { allocateArena, Arena } from "../node/engine/recording/arena.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { BUCKETS, Sketch, STATS } from "../node/metrics/sketch.ts";
 import { median } from "./peers/results.ts";

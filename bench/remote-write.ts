@@ -1,17 +1,17 @@
 // Measures the cost of one metrics push: reading 250 series, a fifth of them histograms, and encoding and compressing
 // them.
 
-import type { Arena } from "../node/load/recording/arena.ts";
-import { RunReport } from "../node/load/recording/report.ts";
+import type { Arena } from "../node/engine/recording/arena.ts";
+import { RunReport } from "../node/engine/recording/report.ts";
 import { Cardinality } from "../node/metrics/catalogue/cardinality.ts";
 import { RUN_METERS } from "../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../node/metrics/catalogue/reading.ts";
 import { readingsOfRun } from "../node/metrics/catalogue/run-readings.ts";
-import { encodeV1 } from "../node/metrics/remote-write/encode-v1.ts";
-import { encodeV2 } from "../node/metrics/remote-write/encode-v2.ts";
-import { SeriesTable } from "../node/metrics/remote-write/series-table.ts";
-import { compress } from "../node/metrics/remote-write/snappy.ts";
 import { Sketch } from "../node/metrics/sketch.ts";
+import { encodeV1 } from "../node/outputs/remote-write/encode-v1.ts";
+import { encodeV2 } from "../node/outputs/remote-write/encode-v2.ts";
+import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
+import { compress } from "../node/outputs/remote-write/snappy.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import { median } from "./peers/results.ts";
 

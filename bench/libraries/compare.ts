@@ -17,9 +17,9 @@ import { median } from "../peers/results.ts";
 
 /** Maps each file of ours to the file in this folder that replaces it. */
 const STAND_INS = {
-  "node/load/protocols/ws/connection.ts": "websocket.ts",
-  "node/load/protocols/ws/handshake.ts": "websocket.ts",
-  "node/load/protocols/http/cookies.ts": "cookies.ts",
+  "node/protocols/ws/connection.ts": "websocket.ts",
+  "node/protocols/ws/handshake.ts": "websocket.ts",
+  "node/protocols/http/cookies.ts": "cookies.ts",
   "node/loader/files/csv.ts": "csv.ts",
 };
 const TIMEOUT_MS = 180_000;

@@ -2,7 +2,7 @@
 // looks for no header or separator and checks nothing.
 
 import { createRequire } from "node:module";
-import { TableWriter } from "../../node/load/data/packed-table.ts";
+import { TableWriter } from "../../node/engine/data/packed-table.ts";
 
 const require = createRequire(import.meta.url);
 

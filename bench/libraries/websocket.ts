@@ -3,11 +3,11 @@
 
 import type { ClientRequest } from "node:http";
 import { WebSocket } from "ws";
-import type { OpenCount } from "../../node/load/base/open-count.ts";
-import { type Endpoint, openSocket } from "../../node/load/base/socket.ts";
-import { ConnectTimings } from "../../node/load/protocols/http/connect-timings.ts";
-import type { ConnectionListener, Opener } from "../../node/load/protocols/ws/connection.ts";
-import type { Offer } from "../../node/load/protocols/ws/handshake.ts";
+import type { OpenCount } from "../../node/engine/base/open-count.ts";
+import { type Endpoint, openSocket } from "../../node/engine/base/socket.ts";
+import { ConnectTimings } from "../../node/protocols/http/connect-timings.ts";
+import type { ConnectionListener, Opener } from "../../node/protocols/ws/connection.ts";
+import type { Offer } from "../../node/protocols/ws/handshake.ts";
 
 export const SWITCHING_PROTOCOLS = 101;
 export const httpOriginOf = (origin: string): string => origin.replace(/^ws/, "http");

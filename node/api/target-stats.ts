@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { get as httpGet, type IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
 import { LoadswarmError } from "../common/errors.ts";
-import { type GuardPolicy, TargetGuard } from "../load/base/guard.ts";
-import { RequestError } from "../load/base/outcome.ts";
+import { type GuardPolicy, TargetGuard } from "../engine/base/guard.ts";
+import { RequestError } from "../engine/base/outcome.ts";
 import { requireTargetUrl } from "./hits.ts";
 
 /** The timeout covers the whole request. A longer one would keep clients waiting for a target that is overloaded. */

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
+import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
 import { PlanError } from "../loader/plan-error.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
@@ -14,7 +15,6 @@ import { resolveOptions } from "./args/options.ts";
 import { TOOL_COMMANDS } from "./args/tool-commands.ts";
 import { unknownVariables } from "./args/variables.ts";
 import type { Invocation } from "./invocation.ts";
-import type { Io } from "./io.ts";
 import { guarded } from "./output/guarded-stream.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
@@ -104,7 +104,7 @@ async function spareThreadsFor({ values, positionals }: Invocation<"run">): Prom
   if (values.agents > 1 || toolOfFile(positionals[0]!)?.hasCode) return null;
   const [{ usableCores }, { startSpareThreads }] = await Promise.all([
     import("../agent/config/cores.ts"),
-    import("../load/threads/spawn.ts"),
+    import("../engine/threads/spawn.ts"),
   ]);
   return startSpareThreads(Math.min(values.workers ?? Infinity, usableCores()));
 }

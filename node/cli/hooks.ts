@@ -1,13 +1,13 @@
 // Defines the places at which a tool can change what a command does. Every hook is optional.
 
-import type { GuardPolicy } from "../load/base/guard.ts";
+import type { Io } from "../common/io.ts";
+import type { GuardPolicy } from "../engine/base/guard.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
 import type { SourceValues } from "../loader/options/source-options.ts";
 import type { Document } from "../loader/overrides.ts";
 import type { Plan } from "../plan/types.ts";
-import type { Follower, FollowOptions } from "./client/follow.ts";
+import type { Follower, FollowOptions } from "./follow/follow.ts";
 import type { Invocation } from "./invocation.ts";
-import type { Io } from "./io.ts";
 
 export interface OutChoice {
   readonly out: readonly string[];

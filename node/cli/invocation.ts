@@ -1,10 +1,10 @@
 // Defines what a command receives: its option values, its positional arguments and its I/O.
 
+import type { Io } from "../common/io.ts";
 import type { Loaded } from "../loader/load.ts";
 import type { Values } from "../loader/options/spec.ts";
 import type { CommandName, COMMAND_SPECS } from "./args/command-specs.ts";
-import type { FollowOptions } from "./client/follow.ts";
-import type { Io } from "./io.ts";
+import type { FollowOptions } from "./follow/follow.ts";
 
 export interface Invocation<N extends CommandName> {
   readonly values: Values<(typeof COMMAND_SPECS)[N]>;

@@ -1,8 +1,8 @@
 // Warns of a plan that needs more VUs at once than its agents can hold.
 
-import { vuLimitWarning } from "../load/vu-limit.ts";
+import type { Io } from "../common/io.ts";
+import { vuLimitWarning } from "../engine/vu-limit.ts";
 import type { Plan } from "../plan/types.ts";
-import type { Io } from "./io.ts";
 import { warn } from "./warnings.ts";
 
 /** `loadThreads` is the total of all agents. */

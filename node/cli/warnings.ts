@@ -1,9 +1,9 @@
 // Prints the warnings of commands.
 
+import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
 import type { Warning } from "../loader/source.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
-import type { Io } from "./io.ts";
 
 export function warn(warning: string, io: Pick<Io, "stderr">): void {
   io.stderr.write(`warning: ${printable(warning)}\n`);

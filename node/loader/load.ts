@@ -2,7 +2,7 @@
 
 import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
-import type { LogLine } from "../load/base/resources.ts";
+import type { LogLine } from "../engine/base/resources.ts";
 import { TOOLS } from "../tools/table.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";

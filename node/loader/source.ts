@@ -1,7 +1,7 @@
 // Defines what a kind of test, such as a plan or a k6 script, gives the loader and gets from it.
 
 import type { Diagnostic } from "../common/diagnostic.ts";
-import type { LogLine } from "../load/base/resources.ts";
+import type { LogLine } from "../engine/base/resources.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";
 import type { SourceValues } from "./options/source-options.ts";

@@ -22,14 +22,14 @@ const IN_BUNDLE = fileURLToPath(new URL("in-bundle.mjs", import.meta.url));
 export const ENTRY_POINTS = [
   "node/main.ts",
   "node/agent/plan-thread.ts",
-  "node/cli/client/kubernetes/tether.ts",
+  "node/client/kubernetes/tether.ts",
   "node/cli/debug/job.ts",
-  "node/cli/script/summary-job.ts",
-  "node/load/sandbox/job-thread.ts",
-  "node/load/sandbox/main.ts",
-  "node/load/threads/thread.mjs",
-  "node/loader/sources/artillery/processor/init-job.ts",
-  "node/loader/sources/k6/init-job.ts",
+  "node/tools/k6/command/summary-job.ts",
+  "node/engine/sandbox/job-thread.ts",
+  "node/engine/sandbox/main.ts",
+  "node/engine/threads/thread.mjs",
+  "node/tools/artillery/loader/processor/init-job.ts",
+  "node/tools/k6/loader/init-job.ts",
   "node/loader/upload/main.ts",
 ];
 
@@ -43,7 +43,7 @@ const TOOL_PARTS = {
   "node/loader/upload/main.ts": /\/(plan|loader)\//,
   "node/agent/plan-thread.ts": /\/plan\//,
   "node/cli/debug/job.ts": /\/runtime\.ts$/,
-  "node/load/threads/thread.mjs": /\/runtime\.ts$/,
+  "node/engine/threads/thread.mjs": /\/runtime\.ts$/,
 };
 
 /** Most runs load these packages, and none of them reads files of its own. The others stay where npm put them. */
@@ -53,7 +53,7 @@ const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-s
  * These modules read their own constants for each byte of a response. esbuild turns top-level constants into
  * variables, which V8 does not fold into optimised code. A check of 17 kB of JSON then costs a fifth more.
  */
-const MODULES_WITH_HOT_CONSTANTS = new Set(["node/load/session/json-scanner.ts"]);
+const MODULES_WITH_HOT_CONSTANTS = new Set(["node/engine/session/json-scanner.ts"]);
 
 const STAND_IN = ".stand-in.cjs";
 

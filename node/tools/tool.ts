@@ -2,8 +2,8 @@
 
 import type { CommandHooks, OwnCommand } from "../cli/hooks.ts";
 import type { SummaryFields } from "../core/summary/summary.ts";
-import type { EngineFactory } from "../load/threads/process-engine.ts";
-import type { Runtime } from "../load/threads/runners.ts";
+import type { EngineFactory } from "../engine/threads/process-engine.ts";
+import type { Runtime } from "../engine/threads/runners.ts";
 import type { Source } from "../loader/source.ts";
 import type { Format } from "../plan/format.ts";
 import type { Plan } from "../plan/types.ts";

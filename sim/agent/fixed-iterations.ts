@@ -16,7 +16,7 @@ export interface Moment {
   readonly thawedMs: number;
 }
 
-/** One agent's part of a fixed-iterations run. It follows the rules of node/load/executors/fixed-iterations.ts. */
+/** One agent's part of a fixed-iterations run. It follows the rules of node/engine/executors/fixed-iterations.ts. */
 export class FixedIterationsWork {
   readonly ranges: RunRanges;
   readonly #executor: IterationsExecutor;

@@ -12,7 +12,7 @@ import type { Moment } from "./fixed-iterations.ts";
 import type { VuPoint } from "./snapshot.ts";
 
 export const VU_ITERATION_MS = 100;
-/** A VU of a script waits this long for a number, as in node/load/executors/script-numbers.ts. */
+/** A VU of a script waits this long for a number, as in node/engine/executors/script-numbers.ts. */
 const NUMBER_WAIT_MS = 2000;
 
 /** Returns the highest number of VUs that an executor plans. */

@@ -6,7 +6,7 @@ import { type ServedAgent, startAgent } from "../../node/api/start.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { MAX_PLAN_BYTES } from "../../node/wire/plan-hash.ts";
 import { configOf } from "../agent/support.ts";
-import { startTarget, type Target } from "../load/support.ts";
+import { startTarget, type Target } from "../engine/support.ts";
 
 interface ApiResponse {
   readonly status: number;

@@ -5,7 +5,7 @@ import type { ServerResponse } from "node:http";
 import { it, type TestContext } from "node:test";
 import { type AgentConfig, startAgent } from "../../node/api/start.ts";
 import { configOf } from "../agent/support.ts";
-import { startTarget } from "../load/support.ts";
+import { startTarget } from "../engine/support.ts";
 import { until } from "../support/until.ts";
 
 async function agentOf(t: TestContext, config: Partial<AgentConfig>) {

@@ -2,7 +2,7 @@
 
 import { Writable } from "node:stream";
 import { cli } from "../../node/cli/cli.ts";
-import type { Interrupt, Io } from "../../node/cli/io.ts";
+import type { Interrupt, Io } from "../../node/common/io.ts";
 
 class Memory extends Writable {
   text = "";

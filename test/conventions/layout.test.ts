@@ -3,55 +3,64 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { describe, it } from "node:test";
+import { TOOLS } from "../../node/tools/table.ts";
 import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
 
 /**
  * The layers of each folder that has subfolders, from top to bottom. A file may import from its own entry and from
  * lower layers only. Entries in one string share a layer and may not import each other. "." stands for the files that
- * lie directly in the folder and are not named.
+ * lie directly in the folder and are not named. The longest entry that matches a file counts, and `*` is any tool.
  */
 const LAYERS: Record<string, string[]> = {
   node: [
     "main.ts",
-    "tools",
+    "tools/*/command",
+    "outputs/samples",
     "cli package",
+    "client",
     "api",
+    "tools/*/loader",
     "agent loader",
-    "console mesh script",
+    "console mesh",
     "summary wire",
-    "core load",
+    "tools/*/runtime tools/*/summary.ts",
+    "core engine",
+    "protocols",
+    "engine/base",
+    "engine/limits.ts outputs",
+    "tools/flags.ts",
+    "tools/*/flags.ts",
+    "tools/*/plan loader/options/spec.ts",
     "plan metrics",
-    "common",
+    "tools/table.ts",
+    "tools/*/row.ts",
+    "tools/tool.ts common",
   ],
   "node/agent": [".", "runs", "files history metrics observe runtime", "config", "run-view.ts log.ts version.ts"],
   "node/api": ["start.ts", "server.ts", "pages.ts", "console", ".", "access"],
   "node/cli": [
     "cli.ts",
-    "peers",
+    "tool-command",
     "commands",
     "breakpoint",
     "capacity debug local source",
     "hooks.ts",
     "invocation.ts",
-    "samples",
-    "client script",
+    "follow",
     "args output",
     ".",
   ],
-  "node/cli/client": ["summary-source.ts", "swarm-source.ts", "kubernetes", "."],
-  "node/cli/peers": ["artillery k6 locust", "."],
+  "node/client": ["kubernetes", "."],
   "node/loader": [
     "upload",
     "load.ts",
     "foreign.ts",
-    "sources",
+    "overridden.ts",
     "convert source.ts",
     "files overrides.ts",
     "options",
     ".",
   ],
-  "node/loader/sources/artillery": ["read.ts", "processor", "."],
-  "node/loader/sources": ["artillery k6 locust plan url", "."],
   "node/core": [
     "machine.ts",
     "control phases",
@@ -63,21 +72,19 @@ const LAYERS: Record<string, string[]> = {
     ".",
   ],
   "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
-  "node/load": [
+  "node/engine": [
     "engine.ts",
-    "locust sandbox",
+    "sandbox",
     "child",
     "threads",
     "executors",
-    "artillery",
-    "flow script",
     "javascript session",
-    "data protocols recording",
+    "data recording",
     "base",
     ".",
   ],
-  "node/load/flow": [".", "checks", "values"],
-  "node/load/protocols": [
+  "node/tools/flow/runtime": [".", "checks", "values"],
+  "node/protocols": [
     ".",
     "amqp kafka nats redis",
     "broker mqtt ws",
@@ -86,8 +93,8 @@ const LAYERS: Record<string, string[]> = {
     "http-options.ts",
     "http",
   ],
-  "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
-  "node/load/script": [
+  "node/protocols/http": ["driver.ts", "h1 h2", "."],
+  "node/tools/k6/runtime": [
     ".",
     "grpc modules ws",
     "http",
@@ -96,15 +103,8 @@ const LAYERS: Record<string, string[]> = {
     "crypto",
     "contract.ts modules.ts",
   ],
-  "node/load/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
-  "node/metrics": [
-    "otlp remote-write",
-    "catalogue histograms samples",
-    ".",
-    "series",
-    "packed-sketch.ts",
-    "packed-buckets.ts sketch.ts",
-  ],
+  "node/engine/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
+  "node/metrics": ["catalogue histograms samples", ".", "series", "packed-sketch.ts", "packed-buckets.ts sketch.ts"],
   "node/plan": [
     "required-level.ts",
     "audiences.ts",
@@ -118,8 +118,11 @@ const LAYERS: Record<string, string[]> = {
     "syntax",
     ".",
   ],
-  "node/script": ["compile", "jslib options ."],
-  "node/script/jslib": [".", "shared"],
+  "node/outputs": ["samples", "otlp remote-write"],
+  "node/tools/artillery/loader": ["sources.ts", "read.ts", "processor", "."],
+  "node/tools/flow/loader": [".", "url"],
+  "node/tools/k6/loader": [".", "compile", "jslib options"],
+  "node/tools/k6/loader/jslib": [".", "shared"],
   "node/console": [".", "views", "run start", "base"],
   sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
 };
@@ -128,7 +131,11 @@ const LAYERS: Record<string, string[]> = {
 const MAY_IMPORT: Record<string, string[]> = {
   bench: [
     "node/wire/",
-    "node/load/",
+    "node/engine/",
+    "node/protocols/",
+    "node/tools/",
+    "node/client/",
+    "node/outputs/",
     "node/metrics/",
     "node/core/",
     "node/plan/",
@@ -151,7 +158,7 @@ const LOADED_BY_COMMANDS = ["examples/target/", "sim/"];
 /** These files of the simulator are programs of their own, so they need arguments, threads and files. */
 const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
 
-/** Users start or import these files. The bundler finds the modules in node/script/jslib by their URLs. */
+/** Users start or import these files. The bundler finds the modules in node/tools/k6/loader/jslib by their URLs. */
 const ENTRY_POINTS = [
   "node/main.ts",
   "node/loader/upload/main.ts",
@@ -161,18 +168,18 @@ const ENTRY_POINTS = [
 ];
 
 const LOCAL_IMPORTS = IMPORTS.filter((each) => !each.isPackage && !each.from.startsWith("test/"));
-/** Every layer uses the table of tools, which names parts of every layer. */
-const LAYERED_IMPORTS = LOCAL_IMPORTS.filter(
-  ({ from, to }) => !from.startsWith("node/tools/") && !to.startsWith("node/tools/"),
-);
+/** The table of tools names parts of every layer, but loads each only when code of that layer asks for it. */
+const TABLE_FILES = /^node\/tools\/(tool|\w+\/row)\.ts$/;
+const LAYERED_IMPORTS = LOCAL_IMPORTS.filter(({ from, isDeferred }) => !(isDeferred && TABLE_FILES.test(from)));
 const describeImport = ({ from, to }: Import) => `${from} -> ${to}`;
 
 /** Returns the entry of `LAYERS[folder]` that a file belongs to, and the number of its layer (-1 if it has none). */
 function placeOf(folder: string, file: string) {
-  const [name, ...rest] = file.slice(folder.length + 1).split("/");
-  const layerOf = (entry: string) => LAYERS[folder]!.findIndex((layer) => layer.split(" ").includes(entry));
-  const entry = rest.length > 0 || layerOf(name!) >= 0 ? name! : ".";
-  return { entry, layer: layerOf(entry) };
+  const path = file.slice(folder.length + 1).replace(/^tools\/\w+\//, "tools/*/");
+  const layers = LAYERS[folder]!.map((layer) => layer.split(" "));
+  const named = layers.flat().filter((entry) => `${path}/`.startsWith(`${entry}/`));
+  const entry = named.sort((a, b) => b.length - a.length)[0] ?? (path.includes("/") ? path : ".");
+  return { entry, layer: layers.findIndex((layer) => layer.includes(entry)) };
 }
 
 describe("imports", () => {
@@ -192,10 +199,10 @@ describe("imports", () => {
   }
 
   it("have an order in every folder of node/ and sim/ that has subfolders", () => {
-    const parents = CODE_FILES.filter((file) => /^(node|sim)\/(?!tools).*\//.test(file)).map((file) =>
-      dirname(dirname(file)),
-    );
-    assert.deepEqual([...new Set(parents)].sort(), Object.keys(LAYERS).sort());
+    const parents = CODE_FILES.filter((file) => /^(node|sim)\/.*\//.test(file)).map((file) => dirname(dirname(file)));
+    // The parts of the tools have their places among the layers of node/.
+    const ordered = parents.filter((folder) => !/^node\/tools(\/\w+)?$/.test(folder));
+    assert.deepEqual([...new Set(ordered)].sort(), Object.keys(LAYERS).sort());
   });
 
   it("cross top-level folders only where that is allowed", () => {
@@ -234,9 +241,37 @@ describe("imports", () => {
   it("reach every module of node/", () => {
     const used = new Set([...ENTRY_POINTS, ...LOCAL_IMPORTS.map((each) => each.to)]);
     assert.deepEqual(
-      CODE_FILES.filter((file) => /^node\/(?!script\/jslib\/)/.test(file) && !used.has(file)),
+      CODE_FILES.filter((file) => /^node\/(?!tools\/k6\/loader\/jslib\/)/.test(file) && !used.has(file)),
       [],
     );
+  });
+});
+
+describe("a tool", () => {
+  const toolOf = (file: string) => /^node\/tools\/(\w+)\//.exec(file)?.[1];
+
+  it("is imported only by the table and by its own folder", () => {
+    const outside = LOCAL_IMPORTS.filter(({ from, to }) => {
+      if (!from.startsWith("node/") || /^node\/tools\/(table|flags)\.ts$/.test(from)) return false;
+      return toolOf(to) !== undefined && toolOf(to) !== toolOf(from);
+    });
+    assert.deepEqual(outside.map(describeImport), []);
+  });
+
+  it("is not named in a condition outside node/tools", () => {
+    const names = TOOLS.map(({ kind }) => kind).join("|");
+    const branches = [
+      new RegExp(`(kind [!=]==|case) "(${names})"`),
+      /\.(locust|artillery)\b|["'](locust|artillery)["']( in |\])/,
+      /\bplan\.script( [!=]==| &&| \? |\))/i,
+    ];
+    const found = CODE_FILES.filter((file) => /^node\/(?!tools\/)/.test(file)).flatMap((file) =>
+      read(file)
+        .split("\n")
+        .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line) && branches.some((branch) => branch.test(line)))
+        .map((line) => `${file}: ${line.trim()}`),
+    );
+    assert.deepEqual(found, []);
   });
 });
 

@@ -3,7 +3,7 @@
 import { toJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
 import { PLAN } from "../../node/plan/document/schema.ts";
-import { LOCUST } from "../../node/plan/schema/locust.ts";
+import { LOCUST } from "../../node/tools/locust/plan/schema.ts";
 
 export const FILE = "docs/plan.schema.json";
 

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startTarget } from "../load/support.ts";
+import { startTarget } from "../engine/support.ts";
 import { MAIN } from "../support/program.ts";
 
 /** This preloaded module makes the agent throw an uncaught exception on SIGUSR2. */

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { CERTIFICATE, KEY } from "../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
 

@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, it } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { Collector, type OtlpPoint, quantileOf } from "../metrics/otlp/collector.ts";
+import { Collector, type OtlpPoint, quantileOf } from "../outputs/otlp/collector.ts";
 import { loadswarm } from "../support/cli.ts";
 
 let target: Server;

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { startTarget } from "../load/support.ts";
-import { Collector, partialSuccess } from "../metrics/otlp/collector.ts";
+import { startTarget } from "../engine/support.ts";
+import { Collector, partialSuccess } from "../outputs/otlp/collector.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 

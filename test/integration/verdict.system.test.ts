@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { startTarget } from "../load/support.ts";
+import { startTarget } from "../engine/support.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
 async function run(script) {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { MAX_NESTING, tooDeepAt } from "../../node/common/code-limits.ts";
 import { load } from "../../node/loader/load.ts";
-import { pack } from "../../node/loader/sources/k6/archive.ts";
+import { pack } from "../../node/tools/k6/loader/archive.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 const folder = temporaryFolder();

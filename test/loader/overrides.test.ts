@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOrThrow } from "../../node/loader/files/plan-file.ts";
 import { overrideLoad, startingWith } from "../../node/loader/overrides.ts";
-import { planOfUrl } from "../../node/loader/sources/url/url-plan.ts";
 import type { ArrivalRateExecutor } from "../../node/plan/types.ts";
+import { planOfUrl } from "../../node/tools/flow/loader/url/url-plan.ts";
 
 const NONE = {};
 function withOverrides(loaded, file, values) {

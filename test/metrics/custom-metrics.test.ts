@@ -5,10 +5,10 @@ import { describe, it } from "node:test";
 import { createExposition, MAX_SCRAPED_SERIES } from "../../node/api/exposition.ts";
 import { Cardinality, MAX_SERIES } from "../../node/metrics/catalogue/cardinality.ts";
 import { labelsOf, readingKey } from "../../node/metrics/catalogue/reading.ts";
-import { OtlpExport } from "../../node/metrics/otlp/otlp.ts";
+import { OtlpExport } from "../../node/outputs/otlp/otlp.ts";
+import { Collector } from "../outputs/otlp/collector.ts";
+import { Receiver } from "../outputs/remote-write/receiver.ts";
 import { counter, gauge, push, read, SERIES, STEP } from "./custom-series.ts";
-import { Collector } from "./otlp/collector.ts";
-import { Receiver } from "./remote-write/receiver.ts";
 import { requestSeries, seriesWith } from "./series.ts";
 
 describe("tags and custom metrics", () => {

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { readingsOfRun } from "../../node/metrics/catalogue/run-readings.ts";
-import { RemoteWrite } from "../../node/metrics/remote-write/remote-write.ts";
+import { RemoteWrite } from "../../node/outputs/remote-write/remote-write.ts";
+import { PLAIN_SETTINGS } from "../outputs/remote-write/receiver.ts";
 import { COMMON } from "./readings.ts";
-import { PLAIN_SETTINGS } from "./remote-write/receiver.ts";
 import { requestSeries, seriesWith, trendOf } from "./series.ts";
 
 export const STEP = { scenario: "shop", name: "pay" };

@@ -2,8 +2,8 @@
 
 import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../../node/metrics/catalogue/reading.ts";
-import { type Batch, type HistogramMode, SeriesTable } from "../../node/metrics/remote-write/series-table.ts";
 import { Sketch, type SketchData } from "../../node/metrics/sketch.ts";
+import { type Batch, type HistogramMode, SeriesTable } from "../../node/outputs/remote-write/series-table.ts";
 
 export const START = 1_795_000_000_000;
 export const COMMON = ["loadswarm", "pod-1", "node-1", "zone-a"];

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { OUTPUTS } from "../../node/cli/args/common-options.ts";
 import { AgentProcesses, untilMembers, withoutSettings } from "../../node/cli/local/spawn-agents.ts";
 import { TOOLS } from "../../node/tools/table.ts";
-import { startTarget } from "../load/support.ts";
+import { startTarget } from "../engine/support.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
 import { LOCUST_2 } from "../support/python.ts";

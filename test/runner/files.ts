@@ -7,14 +7,14 @@ const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
 
 /** A system test's group is its folder directly below `test/`, unless it lies in one of these folders. */
 const NAMED_GROUPS = {
-  brokers: ["test/integration/protocols/", "test/load/protocols/"],
+  brokers: ["test/integration/protocols/", "test/protocols/"],
   browser: ["test/integration/console/"],
   cluster: ["test/kubernetes/"],
   packaging: ["test/package/"],
 };
 
 /** The code under test in these folders uses no clock. */
-const PURE_FOLDERS = /^test\/(common|conventions|core|plan|sim|summary|wire|script\/(compile|options))\//;
+const PURE_FOLDERS = /^test\/(common|conventions|core|plan|sim|summary|wire|tools\/k6\/loader\/(compile|options))\//;
 
 /**
  * - `alone`: no other test with timers runs meanwhile.

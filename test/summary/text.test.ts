@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { wantsColour } from "../../node/cli/io.ts";
+import { wantsColour } from "../../node/common/io.ts";
 import { exitCode } from "../../node/summary/exit-code.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
 import { junit } from "../../node/summary/junit.ts";

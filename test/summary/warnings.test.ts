@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { emptySummary } from "../../node/cli/client/last-known.ts";
+import { emptySummary } from "../../node/cli/follow/last-known.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { asPartial, exitCode } from "../../node/summary/exit-code.ts";
 import { junit } from "../../node/summary/junit.ts";

@@ -4,7 +4,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CERTIFICATE, KEY } from "../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { temporaryFolder } from "./cli.ts";
 import { freePort } from "./nginx.ts";
 

@@ -7,17 +7,17 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
-import { awsIdentity } from "../../metrics/remote-write/aws-identity.ts";
-import { azureIdentity } from "../../metrics/remote-write/azure-identity.ts";
-import type { Protocol } from "../../metrics/remote-write/receiver-response.ts";
+import { TREND_STATS_HINT, type TrendStat, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
+import { awsIdentity } from "../../outputs/remote-write/aws-identity.ts";
+import { azureIdentity } from "../../outputs/remote-write/azure-identity.ts";
+import type { Protocol } from "../../outputs/remote-write/receiver-response.ts";
 import {
   K6_SIGV4_VARIABLES,
   OWN_HEADERS,
   type ReceiverSettings,
-} from "../../metrics/remote-write/receiver-settings.ts";
-import { QUEUE } from "../../metrics/remote-write/send-queue.ts";
-import type { HistogramMode } from "../../metrics/remote-write/series-table.ts";
-import { TREND_STATS_HINT, type TrendStat, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
+} from "../../outputs/remote-write/receiver-settings.ts";
+import { QUEUE } from "../../outputs/remote-write/send-queue.ts";
+import type { HistogramMode } from "../../outputs/remote-write/series-table.ts";
 import { checkPushInterval, checkPushUrl, invalid } from "./push-target.ts";
 
 /** These are the remote write settings as the user gave them. Null and empty values mean "not set". */

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { collectGarbage } from "../../load/threads/garbage.ts";
+import { collectGarbage } from "../../engine/threads/garbage.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import { sizeText, SLICE_BYTES } from "./limits.ts";
 

@@ -3,8 +3,8 @@
 import { unpacked } from "../../common/packed-json.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { maskOf } from "../../load/recording/secret-mask.ts";
-import { maskCredentials } from "../../load/session/masking.ts";
+import { maskOf } from "../../engine/recording/secret-mask.ts";
+import { maskCredentials } from "../../engine/session/masking.ts";
 import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/secrets.ts";
 
 /** A shorter value is masked in the plan, but is not searched for in the summary, where it would match ordinary words. */

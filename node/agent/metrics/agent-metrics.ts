@@ -3,8 +3,8 @@
 import type { Dropped } from "../../core/dropped.ts";
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
-import type { OpenCounts } from "../../load/base/open-count.ts";
-import type { Measured } from "../../load/recording/report.ts";
+import type { OpenCounts } from "../../engine/base/open-count.ts";
+import type { Measured } from "../../engine/recording/report.ts";
 import type { NetworkCounters } from "../../mesh/network.ts";
 import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";

@@ -3,10 +3,10 @@
 import type { RunRecord } from "../../core/records.ts";
 import { runStateAt } from "../../core/runs/run-record.ts";
 import { untilPush } from "../../metrics/push-schedule.ts";
-import { K6Series, type K6SeriesOptions } from "../../metrics/remote-write/k6-series.ts";
 import { BatchDecoder, type SampleBatch } from "../../metrics/samples/batch.ts";
 import { runTagsOf } from "../../metrics/samples/sample.ts";
 import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
+import { K6Series, type K6SeriesOptions } from "../../outputs/remote-write/k6-series.ts";
 import type { Logger } from "../log.ts";
 
 /** One URL with one status takes nine series. Receivers are sized by series, so raise this only with their capacity. */

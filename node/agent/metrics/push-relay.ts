@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "valibot";
 import type { MemberRecord } from "../../core/records.ts";
 import type { CallNetwork } from "../../mesh/network.ts";
-import type { Push } from "../../metrics/remote-write/send-queue.ts";
+import type { Push } from "../../outputs/remote-write/send-queue.ts";
 
 /** A leaver hands over at most this many bytes of its newest pushes, which is half of what an agent queues. */
 const MAX_RELAYED_BYTES = 8 * 1024 * 1024;

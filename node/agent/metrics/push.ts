@@ -1,7 +1,7 @@
 // Starts an agent's metrics exporters (remote write and OTLP) and logs their status changes.
 
-import type { OtlpEvent } from "../../metrics/otlp/otlp.ts";
-import type { SenderEvent } from "../../metrics/remote-write/sender.ts";
+import type { OtlpEvent } from "../../outputs/otlp/otlp.ts";
+import type { SenderEvent } from "../../outputs/remote-write/sender.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
 import type { CheckedRemoteWrite } from "../config/remote-write-config.ts";
 import type { Logger } from "../log.ts";
@@ -50,8 +50,8 @@ async function startOtlp(
   now: () => number,
   log: Logger,
 ): Promise<Push> {
-  const { OtlpExport } = await import("../../metrics/otlp/otlp.ts");
-  const { resourceOf } = await import("../../metrics/otlp/resource.ts");
+  const { OtlpExport } = await import("../../outputs/otlp/otlp.ts");
+  const { resourceOf } = await import("../../outputs/otlp/resource.ts");
   const push = new OtlpExport({
     ...config,
     resource: {
@@ -84,7 +84,7 @@ async function startRemoteWrite(
   log: Logger,
   peers?: RelayPeers,
 ): Promise<Push> {
-  const { RemoteWrite } = await import("../../metrics/remote-write/remote-write.ts");
+  const { RemoteWrite } = await import("../../outputs/remote-write/remote-write.ts");
   const relay = peers && new (await import("./push-relay.ts")).PushRelay(peers, String(config.receiver.url));
   const push = new RemoteWrite({
     handOver: relay && ((pushes) => relay.handOver(pushes)),

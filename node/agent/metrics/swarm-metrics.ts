@@ -3,7 +3,7 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { firstInHashOrder } from "../../core/view/rings.ts";
-import type { Measured } from "../../load/recording/report.ts";
+import type { Measured } from "../../engine/recording/report.ts";
 import { RUN_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";

@@ -3,11 +3,11 @@
 import { unescape } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Observation } from "../../core/events.ts";
-import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
-import type { TargetGuard } from "../../load/base/guard.ts";
-import type { Network } from "../../load/base/network.ts";
-import { HttpDriver } from "../../load/protocols/http/driver.ts";
+import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
+import type { TargetGuard } from "../../engine/base/guard.ts";
+import type { Network } from "../../engine/base/network.ts";
 import type { Plan } from "../../plan/types.ts";
+import { HttpDriver } from "../../protocols/http/driver.ts";
 import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from "./process-metrics.ts";
 
 /** An agent checks at this interval whether it has become the observer. */

@@ -2,7 +2,7 @@
 
 import type { Effect, In } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
-import type { LoadEngine } from "../../load/engine.ts";
+import type { LoadEngine } from "../../engine/engine.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import type { Logger } from "../log.ts";
 import type { Preparations } from "./preparations.ts";

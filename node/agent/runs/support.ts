@@ -1,9 +1,9 @@
 // Assembles what an agent needs for runs with files, scripts, secrets, phases or an observer. A plain run never loads this file.
 
 import type { MemberRecord } from "../../core/records.ts";
-import { TargetGuard } from "../../load/base/guard.ts";
-import { networkOf } from "../../load/base/network.ts";
-import type { LoadEngine } from "../../load/engine.ts";
+import { TargetGuard } from "../../engine/base/guard.ts";
+import { networkOf } from "../../engine/base/network.ts";
+import type { LoadEngine } from "../../engine/engine.ts";
 import type { Network } from "../../mesh/network.ts";
 import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";

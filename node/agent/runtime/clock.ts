@@ -1,6 +1,6 @@
-// Provides this agent's local time and swarm time. node/load/base/clock.ts explains how the two relate.
+// Provides this agent's local time and swarm time. node/engine/base/clock.ts explains how the two relate.
 
-import { monotonicMs } from "../../load/base/clock.ts";
+import { monotonicMs } from "../../engine/base/clock.ts";
 
 /**
  * A wall clock that is this far ahead means that the machine slept or its clock was set. Monotonic time pauses during

@@ -1,8 +1,6 @@
 // Defines every command with its arguments and options. The parser, the help and docs/cli.md are generated from this
 // table.
 
-import { ARTILLERY_OPTIONS } from "../../loader/options/artillery-options.ts";
-import { SCRIPT_OPTIONS } from "../../loader/options/script-options.ts";
 import {
   DRY_RUN,
   ENV,
@@ -14,6 +12,7 @@ import {
   URL_LOAD,
 } from "../../loader/options/source-options.ts";
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
+import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
 import { ITERATION_OPTIONS } from "./capacity-options.ts";

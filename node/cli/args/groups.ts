@@ -1,8 +1,8 @@
 // Sorts the options of a command into the groups under which the help and the manual list them.
 
-import { SCRIPT_OPTIONS } from "../../loader/options/script-options.ts";
 import { INPUTS, LOAD, REQUEST, SCRIPT_OUTPUTS, URL_LOAD } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
+import { SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { CLIENT, ENGINE, OUTPUTS } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";

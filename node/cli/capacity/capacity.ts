@@ -1,6 +1,6 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../engine/limits.ts";
 import { MAX_SERIES } from "../../metrics/catalogue/cardinality.ts";
 import type { Demand } from "./demand.ts";
 
@@ -161,7 +161,7 @@ function limitsOf(demand: Demand, machines: Machines, workers: number, agents: n
       "iterations in flight of the load threads",
       share(demand.iterationsInFlight),
       workers * MAX_IN_FLIGHT_PER_WORKER,
-      "set: node/load/limits.ts",
+      "set: node/engine/limits.ts",
     ),
     limit(
       "local ports per target address",

@@ -2,6 +2,7 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -15,10 +16,9 @@ import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.t
 import { type Range, nextRate, nextUsers, rangeOf } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
-import type { RunSource } from "../client/follow.ts";
-import { readKeyFile } from "../client/permit.ts";
-import { publishPlan } from "../client/publish-plan.ts";
-import { swarmSource, watchingClient } from "../client/swarm-source.ts";
+import type { RunSource } from "../follow/follow.ts";
+import { publishPlan } from "../follow/publish-plan.ts";
+import { swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { localPython } from "../local/local-python.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";

@@ -8,8 +8,8 @@ import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
 import { select } from "../../summary/selection.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
-import { summaryOf } from "../client/summary-source.ts";
-import { clientOf } from "../client/swarm-source.ts";
+import { summaryOf } from "../follow/summary-source.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 

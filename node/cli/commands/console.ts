@@ -3,13 +3,13 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
+import { fetchMembers } from "../../client/client.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
-import { fetchMembers } from "../client/client.ts";
-import { consoleProxy } from "../client/console-proxy.ts";
-import { watchingClient } from "../client/swarm-source.ts";
+import { consoleProxy } from "../follow/console-proxy.ts";
+import { watchingClient } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
-import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
 
 const OPENERS: Partial<Record<NodeJS.Platform, string>> = { darwin: "open", win32: "explorer.exe" };

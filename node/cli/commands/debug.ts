@@ -3,8 +3,8 @@
 import { checkConfig } from "../../agent/config/config.ts";
 import { SecretsDirectory } from "../../agent/runs/secrets.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import type { GuardPolicy } from "../../load/base/guard.ts";
-import { Job } from "../../load/sandbox/job.ts";
+import type { GuardPolicy } from "../../engine/base/guard.ts";
+import { Job } from "../../engine/sandbox/job.ts";
 import { filesOf } from "../../loader/files/plan-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";

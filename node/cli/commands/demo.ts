@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { type RunningTarget, startTarget } from "../../../examples/target/target.ts";
+import { call, fetchSummary } from "../../client/client.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { isFailing } from "../../summary/exit-code.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
-import { call, fetchSummary } from "../client/client.ts";
 import type { Invocation } from "../invocation.ts";
-import type { Io } from "../io.ts";
 import { chartLine, evaluateSpans } from "../local/demo-chart.ts";
 import * as demo from "../local/demo-plan.ts";
 import { type AgentProcess, AgentProcesses, untilMembers, withoutSettings } from "../local/spawn-agents.ts";

@@ -1,12 +1,12 @@
 // `loadswarm publish` sends a plan, a script or a URL to one agent of a swarm and follows the run.
 
+import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf } from "../../tools/table.ts";
-import { readKeyFile } from "../client/permit.ts";
-import { type Published, publishPlan } from "../client/publish-plan.ts";
-import { clientOf, swarmSource, watchingClient } from "../client/swarm-source.ts";
+import { type Published, publishPlan } from "../follow/publish-plan.ts";
+import { clientOf, swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { followerOf } from "../source/follower.ts";

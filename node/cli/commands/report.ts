@@ -1,8 +1,8 @@
 // `loadswarm report` writes the summary of a run as text, HTML, JSON or JUnit XML.
 
 import { EXIT } from "../../common/errors.ts";
-import { summaryOf } from "../client/summary-source.ts";
-import { clientOf } from "../client/swarm-source.ts";
+import { summaryOf } from "../follow/summary-source.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { checkOutputs, writeOutputs } from "../output/outputs.ts";

@@ -2,14 +2,14 @@
 
 import { usableCores } from "../../agent/config/cores.ts";
 import { EXIT } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import type { Loaded } from "../../loader/load.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf, toolOfFile } from "../../tools/table.ts";
-import type { Follower } from "../client/follow.ts";
+import type { Follower } from "../follow/follow.ts";
 import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
-import type { Io } from "../io.ts";
 import { localPython } from "../local/local-python.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";

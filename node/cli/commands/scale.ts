@@ -1,9 +1,9 @@
 // `loadswarm scale` changes the rate or the users of an active run.
 
+import { runPath, VERSION_HINT } from "../../client/client.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
-import { runPath, VERSION_HINT } from "../client/client.ts";
-import { clientOf } from "../client/swarm-source.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"scale">): Promise<number> {

@@ -1,9 +1,9 @@
 // `loadswarm status` lists the members and the runs of a swarm.
 
+import { type Call, fetchMembers, fetchRuns } from "../../client/client.ts";
 import { EXIT } from "../../common/errors.ts";
 import { percent, trim } from "../../summary/format.ts";
-import { type Call, fetchMembers, fetchRuns } from "../client/client.ts";
-import { clientOf } from "../client/swarm-source.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 

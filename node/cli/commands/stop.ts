@@ -1,9 +1,9 @@
 // `loadswarm stop` stops one run, or all runs, on every agent.
 
+import { runPath, VERSION_HINT } from "../../client/client.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
-import { runPath, VERSION_HINT } from "../client/client.ts";
-import { clientOf } from "../client/swarm-source.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"stop">): Promise<number> {

@@ -1,7 +1,7 @@
 // `loadswarm watch` follows a run through any live agent. Ctrl-C detaches without stopping the run.
 
-import { follower } from "../client/follow.ts";
-import { latestRun, swarmSource, watchingClient } from "../client/swarm-source.ts";
+import { follower } from "../follow/follow.ts";
+import { latestRun, swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 

@@ -1,7 +1,7 @@
 // Formats a body for `debug`: text as its lines, and anything else as a hex dump.
 
 import { isUtf8 } from "node:buffer";
-import { decodedText } from "../../load/session/decoded-text.ts";
+import { decodedText } from "../../engine/session/decoded-text.ts";
 import type { Masking } from "./secrets.ts";
 
 const MAX_TEXT_CHARS = 2000;

@@ -1,6 +1,6 @@
 // Words the result of a check for `debug`, with its expected and its actual value.
 
-import { NO_VALUE } from "../../load/session/evaluation.ts";
+import { NO_VALUE } from "../../engine/session/evaluation.ts";
 import { placeOf } from "../../plan/protocols/checks.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Check } from "../../plan/types.ts";

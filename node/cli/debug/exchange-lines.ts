@@ -1,14 +1,14 @@
 // Formats requests, responses and their timings for `debug`. All lines are masked, but not escaped yet.
 
-import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
-import { startOf } from "../../load/base/request-body.ts";
-import { decompressed } from "../../load/protocols/http/content-coding.ts";
-import { METHODS_WITH_BODY } from "../../load/protocols/http/grammar.ts";
-import { reasonOfStatus } from "../../load/protocols/http/response-text.ts";
-import { withUserAgent } from "../../load/protocols/http/user-agent.ts";
-import { fillerOf } from "../../load/protocols/socket/filler.ts";
+import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
+import { startOf } from "../../engine/base/request-body.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Protocol } from "../../plan/types.ts";
+import { decompressed } from "../../protocols/http/content-coding.ts";
+import { METHODS_WITH_BODY } from "../../protocols/http/grammar.ts";
+import { reasonOfStatus } from "../../protocols/http/response-text.ts";
+import { withUserAgent } from "../../protocols/http/user-agent.ts";
+import { fillerOf } from "../../protocols/socket/filler.ts";
 import { bodyLines, type Style } from "./body-lines.ts";
 
 const NO_BODY = Buffer.alloc(0);

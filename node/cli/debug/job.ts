@@ -1,18 +1,18 @@
 // Does the work of `debug`: in the command's own process for a plan, and in a sandbox for a script.
 
 import { EXIT } from "../../common/errors.ts";
-import { monotonicMs } from "../../load/base/clock.ts";
-import { type GuardPolicy, TargetGuard } from "../../load/base/guard.ts";
-import type { Phase, RunInputs, RunResources } from "../../load/base/resources.ts";
-import { allocateArena, type ArenaMemory } from "../../load/recording/arena.ts";
-import { maskOf } from "../../load/recording/secret-mask.ts";
-import { SeriesReader } from "../../load/recording/series-reader.ts";
-import { shapeOf } from "../../load/recording/shape.ts";
-import type { JobHost } from "../../load/sandbox/job.ts";
-import type { SessionContext } from "../../load/session/context.ts";
-import { limitedLog } from "../../load/threads/log.ts";
-import { runtimeOf } from "../../load/threads/runners.ts";
-import { standaloneContext } from "../../load/threads/standalone-context.ts";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import { type GuardPolicy, TargetGuard } from "../../engine/base/guard.ts";
+import type { Phase, RunInputs, RunResources } from "../../engine/base/resources.ts";
+import { allocateArena, type ArenaMemory } from "../../engine/recording/arena.ts";
+import { maskOf } from "../../engine/recording/secret-mask.ts";
+import { SeriesReader } from "../../engine/recording/series-reader.ts";
+import { shapeOf } from "../../engine/recording/shape.ts";
+import type { JobHost } from "../../engine/sandbox/job.ts";
+import type { SessionContext } from "../../engine/session/context.ts";
+import { limitedLog } from "../../engine/threads/log.ts";
+import { runtimeOf } from "../../engine/threads/runners.ts";
+import { standaloneContext } from "../../engine/threads/standalone-context.ts";
 import { FAILURES } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import { type Masking, NO_MASKING, Secrets } from "./secrets.ts";

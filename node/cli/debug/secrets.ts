@@ -1,9 +1,9 @@
 // Masks credentials in the output of `debug`. A value that was a credential in one place is masked wherever it recurs.
 
-import type { PreparedRequest } from "../../load/base/driver.ts";
-import { credentialsIn } from "../../load/recording/concealed.ts";
-import { type Mask, maskOf } from "../../load/recording/secret-mask.ts";
-import { maskCredentials } from "../../load/session/masking.ts";
+import type { PreparedRequest } from "../../engine/base/driver.ts";
+import { credentialsIn } from "../../engine/recording/concealed.ts";
+import { type Mask, maskOf } from "../../engine/recording/secret-mask.ts";
+import { maskCredentials } from "../../engine/session/masking.ts";
 import { allRequestsOf } from "../../plan/requests.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Capture, Plan } from "../../plan/types.ts";

@@ -1,9 +1,9 @@
 // Observes the iterations of `debug`, and prints each step with its request, its response and its results.
 
 import { printable } from "../../common/printable.ts";
-import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
-import type { LogLine } from "../../load/base/resources.ts";
-import type { ObservedStep, Observer } from "../../load/session/observer.ts";
+import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
+import type { LogLine } from "../../engine/base/resources.ts";
+import type { ObservedStep, Observer } from "../../engine/session/observer.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { placeOf } from "../../plan/protocols/checks.ts";
 import { allRequestsOf } from "../../plan/requests.ts";

@@ -1,9 +1,9 @@
 // Chooses the Python of the agents that a command starts on this machine.
 
-import { findPython } from "../../load/base/find-python.ts";
+import type { Io } from "../../common/io.ts";
+import { findPython } from "../../engine/base/find-python.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../../tools/table.ts";
-import type { Io } from "../io.ts";
 
 /** Returns null if the plan needs none. @throws LoadswarmError CONFIG_INVALID if there is none */
 export function localPython(plan: Plan, named: string | null, io: Io): string | null {

@@ -1,13 +1,13 @@
 // Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
 
 import { EXIT } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
 import type { MAX_FILES_SIZE } from "../../loader/options/source-options.ts";
 import type { Values } from "../../loader/options/spec.ts";
 import type { AGENTS, ENGINE } from "../args/common-options.ts";
 import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
-import type { RunSource } from "../client/follow.ts";
-import type { Io } from "../io.ts";
+import type { RunSource } from "../follow/follow.ts";
 import type { AgentProcesses } from "./spawn-agents.ts";
 import { type RunningAgent, startAgent } from "./start-agent.ts";
 

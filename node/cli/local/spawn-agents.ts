@@ -4,9 +4,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { call, fetchMembers } from "../../client/client.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import { keepText, readLines } from "../../load/child/output.ts";
-import { call, fetchMembers } from "../client/client.ts";
+import { keepText, readLines } from "../../engine/child/output.ts";
 import { agentCompileCache, MALLOC } from "../heap.ts";
 
 const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));

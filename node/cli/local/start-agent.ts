@@ -6,7 +6,7 @@ import type { AgentConfig } from "../../api/start.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
-import type { LogPage } from "../client/script-log.ts";
+import type { LogPage } from "../follow/script-log.ts";
 
 export interface RunningAgent {
   readonly member: string;

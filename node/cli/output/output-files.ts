@@ -4,8 +4,8 @@
 import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import type { Io } from "../../common/io.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import type { Io } from "../io.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
 
 /** Swarm keys and operator keys show what they are within this many bytes. */

@@ -1,12 +1,12 @@
 // Writes a run's summary as text, and optionally as JSON, JUnit XML, HTML, CSV or Markdown to files or stdout.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
 import type { TextOptions } from "../../summary/text.ts";
 import { withOutcome } from "../../summary/verdict.ts";
-import { type Io, wantsColour } from "../io.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
 

@@ -1,12 +1,12 @@
 // Shows a run's progress: on a terminal one bar per scenario above the live figures, and otherwise a line every few seconds.
 
 import type { MultiBar, SingleBar } from "cli-progress";
+import { type Io, wantsColour } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { duration, trim } from "../../summary/format.ts";
 import { stateText } from "../../summary/outcome.ts";
 import { changeText } from "../../summary/warnings.ts";
-import { type Io, wantsColour } from "../io.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { type Figure, liveFigures } from "./live-figures.ts";
 

@@ -6,11 +6,11 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { TargetGuard, allowEntryError } from "../../load/base/guard.ts";
+import { TargetGuard, allowEntryError } from "../../engine/base/guard.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
 
 type Hosts = Pick<Plan, "targets" | "proxy" | "observe" | "hosts">;

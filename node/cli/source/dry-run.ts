@@ -1,12 +1,12 @@
 // Describes what `run` or `publish` would do, without an agent and without a connection.
 
 import { EXIT } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { describePlan, descriptionText } from "../../loader/describe-plan.ts";
 import type { Loaded } from "../../loader/load.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import { maskText, maskUrl } from "../../plan/syntax/secrets.ts";
-import type { Io } from "../io.ts";
 import { loadSource } from "./load-source.ts";
 
 /** For a URL it also prints the plan, which is a start for a file. */

@@ -1,10 +1,10 @@
 // Makes the follower of a run that `run` or `publish` is about to start, with the outputs of `--out` if it has any.
 
+import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { toolOf } from "../../tools/table.ts";
-import { type Follower, follower, type FollowOptions } from "../client/follow.ts";
+import { type Follower, follower, type FollowOptions } from "../follow/follow.ts";
 import type { OutChoice } from "../hooks.ts";
-import type { Io } from "../io.ts";
 import { warn } from "../warnings.ts";
 
 /** The plan that it returns must be published in place of `loaded`. @throws LoadswarmError USAGE or CONFIG_INVALID */

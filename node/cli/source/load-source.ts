@@ -2,12 +2,12 @@
 
 import { PlacedError, type PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { type LoadResult, type Loaded, load } from "../../loader/load.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import type { Origin } from "../../loader/source.ts";
-import type { Io } from "../io.ts";
-import { printLogLine } from "../script/console.ts";
+import { printLogLine } from "../output/log-line.ts";
 import { printWarning } from "../warnings.ts";
 
 type Terminal = Pick<Io, "env" | "stderr">;

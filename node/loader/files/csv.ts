@@ -1,6 +1,6 @@
 // Parses CSV files into data tables, in the dialects that people and spreadsheets write.
 
-import { TableWriter } from "../../load/data/packed-table.ts";
+import { TableWriter } from "../../engine/data/packed-table.ts";
 import type { DataTable } from "../../plan/types.ts";
 import { fieldNames, findHeader } from "./csv-header.ts";
 import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";

@@ -1,7 +1,7 @@
 // Parses a JSON array of objects, or JSON Lines, into a data table. The objects are parsed one at a time, so that a large
 // file needs little memory and an error has a line.
 
-import { TableWriter } from "../../load/data/packed-table.ts";
+import { TableWriter } from "../../engine/data/packed-table.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { fieldNames } from "./csv-header.ts";
 import type { CsvError } from "./csv-scanner.ts";

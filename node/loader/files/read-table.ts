@@ -1,13 +1,13 @@
 // A data table as the readers of CSV and JSON files return it.
 
-import { PackedTable } from "../../load/data/packed-table.ts";
+import { PackedTable } from "../../engine/data/packed-table.ts";
 import type { DataTable } from "../../plan/types.ts";
 
 export interface ReadTable {
   readonly ok: true;
   readonly fields: readonly string[];
   readonly rowCount: number;
-  /** The rows are in the form that load/data/packed-table.ts describes, and fill their whole buffer. */
+  /** The rows are in the form that engine/data/packed-table.ts describes, and fill their whole buffer. */
   readonly bytes: Uint8Array;
   /** True if every cell is text. A JSON file may have other values, and rows that lack a field. */
   readonly isText: boolean;

@@ -1,9 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
-import { OPTIONS } from "../../plan/document/k6-option-table.ts";
-import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
-import { INCLUDE } from "./locust-options.ts";
-import { SCRIPT_OPTIONS } from "./script-options.ts";
+import { ARTILLERY_OPTIONS, INCLUDE, K6_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
 export const LOAD = [
@@ -91,10 +88,10 @@ export const INPUTS = [
   TARGET,
   TARGET_URL,
   ENV,
-  flag("tag", "repeated", "NAME=VALUE", `${OPTIONS.tags!.help}; may be repeated`),
+  flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
-  flag("local-ips", "string", "LIST", OPTIONS.localIPs!.help!),
+  flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
   flag(
     "late-limit",
     "duration",

@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
-import { keepText } from "../../load/child/output.ts";
-import { restrictionsOf } from "../../load/sandbox/restrictions.ts";
+import { keepText } from "../../engine/child/output.ts";
+import { restrictionsOf } from "../../engine/sandbox/restrictions.ts";
 
 const PROGRAM = fileURLToPath(new URL("./main.ts", import.meta.url));
 

@@ -20,10 +20,10 @@ export const artillery: Tool = {
   format: () => require("./plan/format.ts").format,
   sources: () => require("./loader/sources.ts").sources,
   runtime: () => require("./runtime/runtime.ts").runtime,
-  summary: () => require("../../core/summary/artillery.ts").artilleryOf,
+  summary: () => require("./summary.ts").artilleryOf,
   hooks: () => require("./command/hooks.ts").hooks,
   command: {
     summary: "take Artillery's command line: run, quick and report",
-    load: () => import("../../cli/peers/artillery/command.ts"),
+    load: () => import("./command/command.ts"),
   },
 };

@@ -19,6 +19,6 @@ export const k6: Tool = {
   hooks: () => require("./command/hooks.ts").hooks,
   command: {
     summary: "take k6's command line: run, inspect, archive, new and version",
-    load: () => import("../../cli/peers/k6/command.ts"),
+    load: () => import("./command/command.ts"),
   },
 };

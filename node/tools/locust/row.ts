@@ -20,10 +20,10 @@ export const locust: Tool = {
   format: () => require("./plan/format.ts").format,
   sources: () => require("./loader/sources.ts").sources,
   engine: () => require("./runtime/engine.ts").createEngine,
-  summary: () => require("../../core/summary/locust.ts").locustOf,
+  summary: () => require("./summary.ts").locustOf,
   hooks: () => require("./command/hooks.ts").hooks,
   command: {
     summary: "take Locust's command line, and run the locustfile in your own Python",
-    load: () => import("../../cli/peers/locust/command.ts"),
+    load: () => import("./command/command.ts"),
   },
 };

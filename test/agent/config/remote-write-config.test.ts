@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { checkRemoteWrite, type RemoteWriteConfig } from "../../../node/agent/config/remote-write-config.ts";
-import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-push-"));
 const SECRET = join(folder, "secret");

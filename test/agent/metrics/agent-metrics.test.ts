@@ -8,11 +8,11 @@ import { nothingDropped } from "../../../node/core/dropped.ts";
 import type { MemberShare } from "../../../node/core/events.ts";
 import type { RunRecord } from "../../../node/core/records.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
-import { type Measured, RunReport } from "../../../node/load/recording/report.ts";
+import { type Measured, RunReport } from "../../../node/engine/recording/report.ts";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
 import { EMPTY_SKETCH, sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 import type { Threshold } from "../../../node/plan/types.ts";
-import { planOf, rate, scenario, step } from "../../load/support.ts";
+import { planOf, rate, scenario, step } from "../../engine/support.ts";
 import { requestSeries, seriesWith } from "../../metrics/series.ts";
 
 const START = 1_795_000_000_000;

@@ -14,7 +14,7 @@ import { checkConfig } from "../../../node/agent/config/config.ts";
 import { keepRenewing, readCertificate } from "../../../node/api/access/certificate.ts";
 import { startAgent } from "../../../node/api/start.ts";
 import { configOf } from "../../agent/support.ts";
-import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 

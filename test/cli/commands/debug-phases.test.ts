@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { scriptFile } from "../../load/sandbox/support.ts";
-import { startTarget } from "../../load/support.ts";
+import { scriptFile } from "../../engine/sandbox/support.ts";
+import { startTarget } from "../../engine/support.ts";
 import { loadswarm } from "../../support/cli.ts";
 
 /** `/slow` answers after `/fast`, whichever arrives first. */

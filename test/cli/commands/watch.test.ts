@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FailoverClient, reachableOrigin } from "../../../node/cli/client/failover.ts";
-import { follower } from "../../../node/cli/client/follow.ts";
+import { follower } from "../../../node/cli/follow/follow.ts";
+import { FailoverClient, reachableOrigin } from "../../../node/client/failover.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { FakeAgent } from "../fake-agent.ts";
@@ -147,7 +147,7 @@ test("Ctrl-C in publish stops the run, prints the summary and exits 105", async 
     return agent.stopped ? fullSummary({ state: "stopped" }) : running();
   };
   const { finish } = await follower({ json: null, junit: null, html: null, onInterrupt: "stop", pollMs: POLL_MS }, io);
-  const { swarmSource } = await import("../../../node/cli/client/swarm-source.ts");
+  const { swarmSource } = await import("../../../node/cli/follow/swarm-source.ts");
   assert.equal(await finish(swarmSource(new FailoverClient([agent.url]), "r1")), 105);
   assert.equal(agent.stopped, true);
   assert.match(io.stdout.text, /stopped after/);
@@ -188,7 +188,7 @@ test("without a terminal, progress prints one line per change of state", async (
   agent.summaryOf = (asked) => (asked < 2 ? running() : finished());
   const io = new FakeIo();
   const { finish } = await follower({ json: "-", junit: null, html: null, onInterrupt: "detach", pollMs: POLL_MS }, io);
-  const { swarmSource } = await import("../../../node/cli/client/swarm-source.ts");
+  const { swarmSource } = await import("../../../node/cli/follow/swarm-source.ts");
   await finish(swarmSource(new FailoverClient([agent.url]), "r1"));
   assert.equal(JSON.parse(io.stdout.text).run, fullSummary().run);
   const lines = io.stderr.text.split("\n").filter((line) => /^(running|finished) /.test(line));

@@ -5,9 +5,9 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
-import { startRecorder } from "../../load/flow/support.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { startRecorder } from "../../tools/flow/runtime/support.ts";
 
 const AGENTS = ["one", "two", "three"];
 const PHOTO = Buffer.from([0x89, 0x50, 0, 0xff, 0x0d, 0x0a]);

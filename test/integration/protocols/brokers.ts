@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { runCli } from "../../cli/fake-io.ts";
-import { startTarget } from "../../load/support.ts";
+import { startTarget } from "../../engine/support.ts";
 import { type BrokerProcess, LOGIN } from "../../support/servers/broker-process.ts";
 
 export const WRONG_LOGIN = { ...LOGIN, password: "wrong" };

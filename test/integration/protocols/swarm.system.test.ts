@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import { ROWS } from "../../../node/load/protocols/table.ts";
+import { ROWS } from "../../../node/protocols/table.ts";
 import { Swarm } from "./swarm.ts";
 
 const chosen = process.env["CASES"]?.split(",");

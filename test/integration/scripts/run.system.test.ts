@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { scriptFile, until } from "../../load/sandbox/support.ts";
-import { startTarget } from "../../load/support.ts";
+import { scriptFile, until } from "../../engine/sandbox/support.ts";
+import { startTarget } from "../../engine/support.ts";
 import { loadswarm } from "../../support/cli.ts";
 
 const MAIN = fileURLToPath(new URL("../../../node/main.ts", import.meta.url));

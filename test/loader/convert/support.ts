@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { parse } from "yaml";
 import { runCli } from "../../cli/fake-io.ts";
-import { startTarget } from "../sources/artillery/golden/target.ts";
+import { startTarget } from "../../tools/artillery/loader/golden/target.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "loadswarm-convert-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -5,14 +5,14 @@ import { hash } from "node:crypto";
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { openTables } from "../../../node/load/data/tables.ts";
+import { openTables } from "../../../node/engine/data/tables.ts";
 import { MAX_FILES_BYTES } from "../../../node/loader/files/blobs.ts";
 import { parseCsv } from "../../../node/loader/files/csv.ts";
 import { readJsonTable } from "../../../node/loader/files/json-table.ts";
 import { loadPlanText } from "../../../node/loader/files/plan-file.ts";
 import { unpacked } from "../../../node/loader/files/read-table.ts";
 import { proxyNotice } from "../../../node/loader/proxy-notice.ts";
-import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { forSeeds } from "../../support/random.ts";
 

@@ -9,8 +9,8 @@ import { type Reading, readingKey, without } from "../../../node/metrics/catalog
 import { readingsOfRun } from "../../../node/metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../../node/metrics/catalogue/thread-readings.ts";
 import { CLASSIC_SERIES } from "../../../node/metrics/histograms/classic.ts";
-import { type HistogramMode, seriesOf } from "../../../node/metrics/remote-write/series-table.ts";
 import { OTHER } from "../../../node/metrics/series/series.ts";
+import { type HistogramMode, seriesOf } from "../../../node/outputs/remote-write/series-table.ts";
 import { reading, share, SKETCH, START } from "../readings.ts";
 import { requestSeries, seriesWith } from "../series.ts";
 

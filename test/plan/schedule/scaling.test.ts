@@ -6,7 +6,7 @@ import { RateCurve } from "../../../node/plan/schedule/curve.ts";
 import { executorDurationMs } from "../../../node/plan/schedule/duration.ts";
 import { type Factor, factorsOf, scaled, whyNotScaled } from "../../../node/plan/schedule/scaling.ts";
 import type { ArrivalRateExecutor, Executor, Scenario } from "../../../node/plan/types.ts";
-import { planOf, scenario, step } from "../../load/support.ts";
+import { planOf, scenario, step } from "../../engine/support.ts";
 import { forSeeds, type Random } from "../../support/random.ts";
 
 const arrivals = (startPerSecond: number, ...stages: readonly (readonly [number, number])[]): ArrivalRateExecutor => ({

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../cli.ts";
 
 /** Every broker accepts this user and no other. */

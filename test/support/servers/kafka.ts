@@ -6,7 +6,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Admin } from "@platformatic/kafka";
-import { CERTIFICATE, KEY } from "../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { freePort } from "../nginx.ts";
 import { until } from "../until.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";

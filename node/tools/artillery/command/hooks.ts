@@ -4,14 +4,14 @@ import type { CommandHooks } from "../../../cli/hooks.ts";
 import { printWarning } from "../../../cli/warnings.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
-import { isArtilleryText } from "../../../loader/sources/artillery/detect.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { readYaml } from "../../../plan/syntax/source.ts";
+import { isArtilleryText } from "../loader/detect.ts";
 
 export const hooks: CommandHooks = {
   async convert(file, text, { values, io }, hint) {
     checkArtillery(file, text, hint);
-    const { convertArtillery } = await import("../../../loader/sources/artillery/load.ts");
+    const { convertArtillery } = await import("../loader/load.ts");
     return convertArtillery(file, text, values, variablesOf(values, io.env), (note) => printWarning(note, io));
   },
 };

@@ -1,8 +1,8 @@
 // Says how an Artillery file is recognised and read.
 
-import { ARTILLERY_OPTIONS } from "../../../loader/options/artillery-options.ts";
 import type { Source } from "../../../loader/source.ts";
-import { isArtilleryText } from "../../../loader/sources/artillery/detect.ts";
+import { ARTILLERY_OPTIONS } from "../flags.ts";
+import { isArtilleryText } from "./detect.ts";
 
 export const sources: readonly Source[] = [
   {
@@ -10,6 +10,6 @@ export const sources: readonly Source[] = [
     noun: () => "an Artillery file",
     options: ARTILLERY_OPTIONS,
     recognises: (input) => isArtilleryText(input.text()),
-    module: () => import("../../../loader/sources/artillery/read.ts"),
+    module: () => import("./read.ts"),
   },
 ];

@@ -1,9 +1,9 @@
 // Runs flows in a load thread.
 
-import { compileFlows, type Flow, loadDrivers } from "../../../load/flow/flow.ts";
-import { runFlowPhase } from "../../../load/flow/phase.ts";
-import { FlowRunner } from "../../../load/flow/runner.ts";
-import type { Runtime } from "../../../load/threads/runners.ts";
+import type { Runtime } from "../../../engine/threads/runners.ts";
+import { compileFlows, type Flow, loadDrivers } from "./flow.ts";
+import { runFlowPhase } from "./phase.ts";
+import { FlowRunner } from "./runner.ts";
 
 export const runtime: Runtime = {
   runnersOf(plan, skipsThinking) {

@@ -1,10 +1,10 @@
 // Gives loadswarm's own commands k6's outputs, its handleSummary and its --summary-export.
 
-import { follower } from "../../../cli/client/follow.ts";
+import { follower } from "../../../cli/follow/follow.ts";
 import type { CommandHooks } from "../../../cli/hooks.ts";
-import { pointingToK6 } from "../../../cli/peers/k6/pointer.ts";
-import { outputsOf, REMOTE_WRITE, remoteWriteOf } from "../../../cli/script/outputs.ts";
 import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
+import { outputsOf, REMOTE_WRITE, remoteWriteOf } from "../../../outputs/samples/choice.ts";
+import { pointingToK6 } from "./pointer.ts";
 
 export const hooks: CommandHooks = {
   around: pointingToK6,
@@ -12,7 +12,7 @@ export const hooks: CommandHooks = {
   agentOptions: (values, io) => remoteWriteOf(values.out, io, values["remote-write-names"] !== "loadswarm"),
 
   afterRun: (loaded, values) => async (summary, io, setupData) => {
-    const { afterScriptRun } = await import("../../../cli/script/after-run.ts");
+    const { afterScriptRun } = await import("./after-run.ts");
     // A command that publishes has no --allow-target, but handleSummary sends from its machine.
     const listed = io.env["LOADSWARM_ALLOW_TARGET"]?.split(/[\s,]+/).filter(Boolean) ?? [];
     const allowed = values["allow-target"] ?? (await allowedTargets({ targets: [] }, listed, io));
@@ -23,6 +23,6 @@ export const hooks: CommandHooks = {
   async follow(loaded, { out, pushesK6Series }, options, io) {
     const named = outputsOf(out, io.env).filter(({ name }) => pushesK6Series || name !== REMOTE_WRITE);
     if (named.length === 0) return { loaded, ...(await follower(options, io)) };
-    return (await import("../../../cli/samples/follow-samples.ts")).followSamples(named, loaded, options, io);
+    return (await import("../../../outputs/samples/follow-samples.ts")).followSamples(named, loaded, options, io);
   },
 };

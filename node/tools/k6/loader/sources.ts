@@ -1,10 +1,10 @@
 // Says how a k6 script or archive is recognised and read.
 
 import { isScriptFile } from "../../../common/script-file.ts";
-import { SCRIPT_OPTIONS } from "../../../loader/options/script-options.ts";
 import { SCRIPT_OUTPUTS } from "../../../loader/options/source-options.ts";
 import type { Source } from "../../../loader/source.ts";
-import { isK6Archive } from "../../../loader/sources/k6/archive-paths.ts";
+import { SCRIPT_OPTIONS } from "../flags.ts";
+import { isK6Archive } from "./archive-paths.ts";
 
 export const sources: readonly Source[] = [
   {
@@ -13,6 +13,6 @@ export const sources: readonly Source[] = [
     options: [...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS],
     recognises: (input) => isScriptFile(input.name) || isK6Archive(input.head()),
     isArchive: isK6Archive,
-    module: () => import("../../../loader/sources/k6/read.ts"),
+    module: () => import("./read.ts"),
   },
 ];

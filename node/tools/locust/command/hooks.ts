@@ -4,7 +4,7 @@ import type { CommandHooks } from "../../../cli/hooks.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 
 export const hooks: CommandHooks = {
-  debug: async (...all) => (await import("../../../cli/debug/locust.ts")).debugLocust(...all),
+  debug: async (...all) => (await import("./debug.ts")).debugLocust(...all),
 
   withUsers(document, users, durationMs) {
     const { shape: _replaced, ...locust } = document["locust"] as Record<string, unknown>;

@@ -1,8 +1,8 @@
 // Says how a locustfile, and a plan that runs one, are recognised and read.
 
-import { INCLUDE } from "../../../loader/options/locust-options.ts";
 import type { Source } from "../../../loader/source.ts";
-import { isForLocust } from "../../../loader/sources/locust/detect.ts";
+import { INCLUDE } from "../flags.ts";
+import { isForLocust } from "./detect.ts";
 
 export const sources: readonly Source[] = [
   {
@@ -10,6 +10,6 @@ export const sources: readonly Source[] = [
     noun: () => "a locustfile",
     options: [INCLUDE],
     recognises: isForLocust,
-    module: () => import("../../../loader/sources/locust/read.ts"),
+    module: () => import("./read.ts"),
   },
 ];

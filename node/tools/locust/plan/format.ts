@@ -2,9 +2,9 @@
 
 import { KEYS } from "../../../plan/document/schema.ts";
 import type { Format } from "../../../plan/format.ts";
-import { readLocust } from "../../../plan/normalise/locust.ts";
-import { LOCUST } from "../../../plan/schema/locust.ts";
 import { struct } from "../../../plan/syntax/schema-kit.ts";
+import { readLocust } from "./normalise.ts";
+import { LOCUST } from "./schema.ts";
 
 const { name, target, start, onMinority, observe, files, thresholds, env, $schema } = KEYS;
 const keys = { name, target, start, onMinority, locust: LOCUST, observe, files, thresholds, env, $schema };

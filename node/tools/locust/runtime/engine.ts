@@ -1,16 +1,17 @@
-// Makes the engine that runs locustfiles.
+// Makes the engine that runs locustfiles, each in Python processes of its own.
 
 import type { Summary } from "../../../core/summary-type.ts";
-import { LocustEngine } from "../../../load/locust/locust-engine.ts";
-import type { EngineFactory } from "../../../load/threads/process-engine.ts";
+import { ChildEngine } from "../../../engine/child/child-engine.ts";
+import type { EngineFactory } from "../../../engine/threads/process-engine.ts";
+import { LocustRun } from "./locust-run.ts";
 
 export const createEngine: EngineFactory = (options) => {
   const { python, gather } = options;
   if (python === undefined) throw new Error("it has no Python");
-  if (gather === undefined) return new LocustEngine({ ...options, python });
   const statisticsOf = async (run: string): Promise<{ entries: readonly unknown[]; agents: number }> => {
-    const { locust, agents } = (await gather(run)) as Summary;
+    const { locust, agents } = (await gather!(run)) as Summary;
     return { entries: locust?.entries ?? [], agents: agents.reported };
   };
-  return new LocustEngine({ ...options, python, statisticsOf });
+  const own = { ...options, python, ...(gather && { statisticsOf }) };
+  return new ChildEngine(options, (run, plan, inputs) => new LocustRun(run, plan, inputs, own));
 };

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { it } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
-import { CERTIFICATE, KEY } from "../../../load/certificate.ts";
+import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
 import { loadswarm } from "../../../support/cli.ts";
 import { failuresOf, type Swarm, until } from "../swarm.ts";
 

@@ -7,7 +7,7 @@ import { connect } from "node:net";
 import { userInfo } from "node:os";
 import { it } from "node:test";
 import { generate, parser } from "mqtt-packet";
-import { writeStamp } from "../../../../node/load/protocols/socket/stamp.ts";
+import { writeStamp } from "../../../../node/protocols/socket/stamp.ts";
 import { freePort } from "../../../support/nginx.ts";
 import { BrokerProcess } from "../../../support/servers/broker-process.ts";
 import { assertErrors, skipIf } from "../brokers.ts";

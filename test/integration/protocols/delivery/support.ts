@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { startTarget } from "../../../load/support.ts";
+import { startTarget } from "../../../engine/support.ts";
 import { runAlone } from "../brokers.ts";
 
 /** A subscriber stays for longer than the ledger demands. One stall of the machine can use up only one of the pauses. */

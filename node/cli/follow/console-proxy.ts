@@ -1,0 +1,79 @@
+// Serves a swarm's console on this machine, and passes each request to an agent that responds.
+//
+// The token is added here, so the browser never has it. That makes this server as powerful as the token, so it listens
+// on loopback and refuses the pages of other origins, as an agent without tokens does.
+
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server } from "node:http";
+import { isAllowedRequest } from "../../api/same-origin.ts";
+import { type Call, exchange, type RawResponse } from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { MAX_UPLOAD_BYTES } from "../../common/console-api.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { transferMs } from "./publish-plan.ts";
+
+/** Cookies and credentials of the browser belong to other servers on localhost, and the agent's Host is not ours. */
+const PASSED_ON = ["accept", "content-type", "idempotency-key", "if-none-match", "loadswarm-permit"];
+/** These describe the connection or the encoding, which end here. A challenge would ask for a token that is not used. */
+const NOT_PASSED_BACK =
+  /^(connection|keep-alive|transfer-encoding|content-(length|encoding)|www-authenticate|set-cookie)$/;
+/** An agent loads an upload before it responds, which runs the init code of a script. */
+const LOAD_MS = 120_000;
+/** Without an idempotency key, any other POST might start a second run if it were sent again. */
+const REPEATABLE_POST = /\/(stop|validate)$/;
+
+export function consoleProxy(client: FailoverClient): Server {
+  return createServer(async (request, response) => {
+    const { status, headers, body } = await respond(client, request).catch((error: Error) =>
+      refusal(502, error.message, error instanceof LoadswarmError ? error.hint : ""),
+    );
+    response.statusCode = status;
+    for (const [name, value] of headers) if (!NOT_PASSED_BACK.test(name)) response.setHeader(name, value);
+    response.end(body);
+  });
+}
+
+async function respond(client: FailoverClient, request: IncomingMessage): Promise<RawResponse> {
+  const { method = "GET", url: path = "", headers } = request;
+  // Anything but a path could change the host to which the token is sent.
+  if (!path.startsWith("/") || !isAllowedRequest(method, headers))
+    return refusal(
+      403,
+      "requests from web pages of other origins are not allowed",
+      "open the address that was printed",
+    );
+  const [route] = path.split("?", 1) as [string];
+  if (route === "/api/v1/events")
+    return refusal(501, "`loadswarm console` does not pass on the stream of events", "read it from an agent");
+  const call: Call = { method, path, headers: passedOn(headers) };
+  if (method === "GET" || method === "HEAD")
+    return client.firstResponse((endpoint) => exchange(endpoint, { ...call, isGathered: true }));
+  const body = await bodyOf(request);
+  if (body === null)
+    return refusal(413, `the upload is larger than ${MAX_UPLOAD_BYTES / 2 ** 20} MiB`, "use `loadswarm publish`");
+  const change = { ...call, body, timeoutMs: transferMs(body.length) + (body.length > 0 ? LOAD_MS : 0) };
+  // A change may wait long for its response, so a short request first finds an agent that is still there.
+  const live = await client.firstResponse(async (endpoint) => {
+    await exchange(endpoint, { method: "GET", path: "/livez" });
+    return endpoint;
+  });
+  if (method === "POST" && headers["idempotency-key"] === undefined && !REPEATABLE_POST.test(route))
+    return exchange(live, change);
+  return client.firstResponse((endpoint) => exchange(endpoint, change));
+}
+
+function passedOn(headers: IncomingHttpHeaders): Record<string, string> {
+  return Object.fromEntries(PASSED_ON.filter((name) => name in headers).map((name) => [name, String(headers[name])]));
+}
+
+/** The body is kept, so that another agent can get it. Resolves to null if it is too large. */
+async function bodyOf(request: IncomingMessage): Promise<Buffer | null> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of request) if ((sizeBytes += chunk.length) <= MAX_UPLOAD_BYTES) chunks.push(chunk);
+  return sizeBytes > MAX_UPLOAD_BYTES ? null : Buffer.concat(chunks);
+}
+
+function refusal(status: number, error: string, hint: string): RawResponse {
+  const headers = new Headers({ "content-type": "application/json", "x-content-type-options": "nosniff" });
+  return { status, headers, body: Buffer.from(JSON.stringify({ error, hint })) };
+}

@@ -1,0 +1,231 @@
+// Follows a local or remote run until it ends, showing its progress and then writing its summary.
+
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { shrinkHeapRegularly } from "../../engine/threads/garbage.ts";
+import type { SampleSource } from "../../metrics/samples/page.ts";
+import { asPartial, exitCode, hasEnded } from "../../summary/exit-code.ts";
+import { withOutcome } from "../../summary/verdict.ts";
+import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
+import { type Progress, startProgress } from "../output/progress.ts";
+import { Interrupts, type SignalPolicy } from "./interrupts.ts";
+import { betterOf, emptySummary } from "./last-known.ts";
+import { type LogPage, logPrinter } from "./script-log.ts";
+
+/** The summary is polled once a second, which is how often agents report. */
+const POLL_MS = 1000;
+/** Polling speeds up once the local agent has finished its part, because the run is then about to end. */
+const ENDING_POLL_MS = 200;
+
+/** A summary is polled one interval later for each this many steps and checks. 5,000 steps make it about 3 MB. */
+const ROWS_PER_POLL = 2000;
+const MAX_POLL_INTERVALS = 5;
+
+/** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
+export interface RunSource {
+  /** This is the id of the run. */
+  readonly run: string;
+  /** This is the name of the run's plan, if an agent has confirmed that the run exists. */
+  readonly plan?: string | undefined;
+  summary(): Promise<Summary>;
+  /** Returns the lines that the run has logged after a position. */
+  logs?(after: number): Promise<LogPage>;
+  /** As in k6, the lines of `console.debug` are shown only on request. */
+  readonly showsDebug?: boolean;
+  /** Returns the JSON text that the run's setup returned. */
+  setupData?(): Promise<string | null>;
+  readonly samples?: SampleSource;
+  stop(): Promise<void>;
+  /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
+  readonly ending?: Promise<void>;
+  /** Returns true while a request is being repeated because no agent has served it. */
+  isOutOfReach?(): boolean;
+}
+
+/** Does something of its own while a run is followed, such as writing a file that grows. */
+export interface Companion {
+  /** Receives every summary that is polled, the final one too. */
+  update?(summary: Summary): void;
+  /** `summary` is null if the run was not followed to its end. */
+  end?(summary: Summary | null): Promise<void> | void;
+}
+
+export interface FollowOptions extends OutputOptions {
+  readonly onInterrupt: SignalPolicy["onInterrupt"];
+  /** The command reads these files, so no output may overwrite them. */
+  readonly inputs?: readonly string[];
+  /** Runs after the run has ended. It resolves to true if it has printed a summary in place of the text summary. */
+  readonly afterRun?:
+    | ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>)
+    | undefined;
+  /** Runs beside the following from the start of the run, which waits for `end` before it calls `afterRun`. */
+  readonly beside?: ((source: RunSource) => Companion) | undefined;
+  /** Replaces the exit code of a run that has ended. */
+  readonly exitCodeOf?: ((summary: Summary, usual: number) => number) | undefined;
+  /** Says why `exitCodeOf` fails a run, if the summary does not show it. The verdict begins with these reasons. */
+  readonly reasonsOf?: ((summary: Summary) => readonly string[]) | undefined;
+  /** Replaces the progress display. */
+  readonly progress?: Progress | undefined;
+  /** Receives the lines that the run logs, which are then not printed. */
+  readonly onLog?: ((line: LogPage["lines"][number]) => void) | undefined;
+  readonly "progress-interval"?: number;
+  /** Tests shorten the polling interval with this option. */
+  readonly pollMs?: number;
+}
+
+export interface Follower {
+  /** Prints a message without disturbing the progress display. */
+  note(text: string): void;
+  /**
+   * Follows the run, writes the summary and the output files, and resolves to the exit code. `onInterrupt` replaces the
+   * option of that name. @throws LoadswarmError UNREACHABLE if all agents vanish, OUTPUT_FAILED
+   */
+  finish(source: RunSource, onInterrupt?: SignalPolicy["onInterrupt"]): Promise<number>;
+}
+
+/**
+ * Checks the output options and starts the progress display.
+ * @throws LoadswarmError USAGE if an output cannot be written, or would overwrite an input or another output
+ */
+export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
+  const text = checkOutputs(options, options.inputs ?? [], io);
+  const progress = options.progress ?? (await startProgress(text, io, options["progress-interval"]));
+  const write = (summary: Summary, code: number, hasText = true, error?: Error): Promise<void> => {
+    const judged = withOutcome(summary, code, options.reasonsOf?.(summary));
+    const shown = error === undefined ? judged : failedBy(judged, [error.message], (error as LoadswarmError).exitCode);
+    return writeOutputs(shown, { ...options, hasText, followsProgress: true }, io);
+  };
+  const finish = async (source: RunSource, onInterrupt = options.onInterrupt): Promise<number> => {
+    let known = source.plan === undefined ? null : emptySummary(source.run, source.plan);
+    const companion = options.beside?.(source);
+    const onSummary = (summary: Summary): void => {
+      known = betterOf(known, summary);
+      companion?.update?.(summary);
+    };
+    const interrupts = new Interrupts(io, { onInterrupt, isLocal: source.ending !== undefined });
+    let end: Summary | null;
+    try {
+      end = await untilEnded(
+        withLogsTo(options.onLog, source),
+        options.pollMs ?? POLL_MS,
+        interrupts,
+        progress,
+        onSummary,
+      ).finally(() => {
+        progress.stop();
+        interrupts.close();
+      });
+    } catch (error) {
+      await companion?.end?.(null);
+      if (known === null) throw error;
+      const lost = asLost(source.run, error);
+      await write(asPartial(known), EXIT.unreachable).catch((failure: LoadswarmError) => {
+        throw new LoadswarmError(failure.code, `${(lost as Error).message}; ${failure.message}`, failure.hint, failure);
+      });
+      throw lost;
+    }
+    if (end === null) {
+      await companion?.end?.(null);
+      // A user who gives up on the agents cannot fetch the results later either.
+      if (known !== null && source.isOutOfReach?.()) await write(asPartial(known), EXIT.interrupted);
+      return EXIT.interrupted;
+    }
+    let isReplaced = false;
+    let code: number;
+    let failure: Error | undefined;
+    try {
+      await companion?.end?.(end);
+      isReplaced =
+        (await options.afterRun?.(end, { ...io, stdout: text }, async () => (await source.setupData?.()) ?? null)) ??
+        false;
+    } catch (error) {
+      throw (failure = error as Error);
+    } finally {
+      code = options.exitCodeOf?.(end, exitCode(end)) ?? exitCode(end);
+      await write(end, code, !isReplaced, failure);
+    }
+    return code;
+  };
+  return { note: (text) => progress.note(text), finish };
+}
+
+/** Explains why a known run can no longer be followed. Agents that came back without it are as gone as silent ones. */
+function asLost(run: string, error: unknown): unknown {
+  if (!(error instanceof LoadswarmError)) return error;
+  const isForgotten = error.code === "RUN_UNKNOWN";
+  const why = isForgotten ? "the agents that respond no longer know it" : error.message;
+  const next = isForgotten
+    ? "Agents lose their runs when all of them restart. Publish the plan again."
+    : `If any agent is left, the run may still be active: loadswarm watch ${printable(run)} --to URL`;
+  const hint = `The last known summary was written, marked as partial. ${next}`;
+  return new LoadswarmError("UNREACHABLE", `lost run ${printable(run)} before its end: ${why}`, hint, error);
+}
+
+/** Returns the time until the next poll. A large summary is fetched less often, except near the planned end. */
+export function pollIntervalMs({ steps, checks, scenarios, durationSeconds }: Summary, pollMs: number): number {
+  const intervals = Math.ceil((Object.keys(steps).length + Object.keys(checks).length) / ROWS_PER_POLL);
+  const done = Math.min(1, ...Object.values(scenarios).map(({ progress }) => progress));
+  const leftMs = done > 0 ? durationSeconds * 1000 * (1 / done - 1) : 0;
+  return Math.max(pollMs, Math.min(pollMs * Math.min(intervals, MAX_POLL_INTERVALS), Math.ceil(leftMs)));
+}
+
+/** Polls the run until it ends. Returns the final summary, or null if the user exits first. */
+async function untilEnded(
+  source: RunSource,
+  pollMs: number,
+  interrupts: Interrupts,
+  progress: Progress,
+  onSummary: (summary: Summary) => void,
+): Promise<Summary | null> {
+  using _heap = shrinkHeapRegularly();
+  let isEnding = false;
+  void source.ending?.then(() => {
+    isEnding = true;
+    interrupts.wake();
+  });
+  let isStopping = false;
+  let isStopped = false;
+  const printLogs =
+    source.logs === undefined
+      ? null
+      : logPrinter(source.logs, (text) => progress.note(text), source.showsDebug ?? false);
+  while (!interrupts.shouldExit) {
+    const summary = await interrupts.unlessExiting(source.summary());
+    if (summary === null) break;
+    onSummary(summary);
+    if (printLogs !== null) await interrupts.unlessExiting(printLogs());
+    progress.update(summary);
+    if (hasEnded(summary)) return summary;
+    // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when
+    // the progress display needs an update.
+    const pacedMs = pollIntervalMs(summary, pollMs);
+    const nextMs = source.ending === undefined ? pacedMs : Math.max(pacedMs, Math.ceil(progress.untilNextMs()));
+    if (isStopping || !interrupts.shouldStop)
+      await interrupts.wait(isEnding ? ENDING_POLL_MS : isStopping ? pollMs : nextMs);
+    if (interrupts.shouldStop && !isStopping) {
+      isStopping = true;
+      progress.note("stopping; press Ctrl-C again to exit immediately");
+      isStopped = (await interrupts.unlessExiting(source.stop().then(() => true))) ?? false;
+    }
+  }
+  const run = printable(source.run);
+  // A run on an agent in this process ends when the process exits.
+  if (isStopped || source.ending !== undefined) progress.note(`exiting; run ${run} is stopped`);
+  else if (interrupts.shouldStop || source.isOutOfReach?.()) {
+    const why = interrupts.shouldStop ? ", because no agent confirmed the stop" : "";
+    progress.note(`exiting; run ${run} may still be running${why}`);
+  } else progress.note(`detached; run ${run} continues; to follow it again: loadswarm watch ${run}`);
+  return null;
+}
+
+function withLogsTo(onLog: FollowOptions["onLog"], source: RunSource): RunSource {
+  if (onLog === undefined || source.logs === undefined) return source;
+  const logs = async (after: number): Promise<LogPage> => {
+    const { lines, next } = await source.logs!(after);
+    for (const line of lines) onLog(line);
+    return { lines: [], next };
+  };
+  return { ...source, logs };
+}

@@ -1,0 +1,58 @@
+// Turns the signals that arrive while a run is followed into two requests: to stop the run, and to exit.
+
+import type { Io } from "../../common/io.ts";
+
+export interface SignalPolicy {
+  /** The first Ctrl-C either stops the run or detaches from it. A second Ctrl-C always exits immediately. */
+  readonly onInterrupt: "stop" | "detach";
+  /** A run on an agent in this process cannot go on without it, so a closed terminal stops that run. */
+  readonly isLocal: boolean;
+}
+
+export class Interrupts {
+  shouldStop = false;
+  shouldExit = false;
+  /** Removes the signal handlers. */
+  readonly close: () => void;
+  #presses = 0;
+  #wake: () => void = () => undefined;
+  #exit: () => void = () => undefined;
+
+  constructor(io: Io, { onInterrupt, isLocal }: SignalPolicy) {
+    this.close = io.onInterrupt((signal) => {
+      // A closed terminal may send several signals, and none of them may cut short a stop that is under way.
+      if (signal === "SIGHUP" && this.shouldStop) return;
+      const exits = signal === "SIGHUP" ? !isLocal : ++this.#presses > 1 || onInterrupt === "detach";
+      if (exits) {
+        this.shouldExit = true;
+        this.#exit();
+      } else this.shouldStop = true;
+      this.#wake();
+    });
+  }
+
+  /** Resolves to the promise's value, or to null if the user exits first. Waiting for a dead agent can take 30 s. */
+  unlessExiting<T>(pending: Promise<T>): Promise<T | null> {
+    const { promise, resolve } = Promise.withResolvers<null>();
+    this.#exit = () => resolve(null);
+    if (this.shouldExit) resolve(null);
+    return Promise.race([pending, promise]);
+  }
+
+  /** Ends the current wait early. */
+  wake(): void {
+    this.#wake();
+  }
+
+  /** Resolves after `ms`, or at the next request to stop or exit. */
+  wait(ms: number): Promise<void> {
+    if (this.shouldExit) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, ms);
+      this.#wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+}

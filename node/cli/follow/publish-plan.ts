@@ -1,0 +1,122 @@
+// Sends a plan to a swarm, and finds out whether that created a run or joined one that was already there.
+
+import type { KeyObject } from "node:crypto";
+import {
+  type Call,
+  fetchMembers,
+  fetchRuns,
+  type PublishResponse,
+  RefusedError,
+  type RunEntry,
+} from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { permitFor } from "../../client/permit.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { newJoinKey } from "../../common/join-key.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { PlanError } from "../../loader/plan-error.ts";
+import { warnAboutVus } from "../vu-warning.ts";
+
+/**
+ * A publication is repeated only for as long as a swarm waits before it starts a run. With an older agent, the run of an
+ * attempt whose response was lost may have ended later, and the plan would run twice.
+ */
+const RETRY_FOR_MS = 2000;
+/** An agent below this protocol level would start a second run of an active plan for a key that joins. */
+const JOIN_KEY_LEVEL = 2;
+
+export interface Publication {
+  /** Errors in the plan name this file. */
+  readonly file: string;
+  readonly plan: LoadedPlan;
+  /** This is the user's idempotency key. Without one, the publication gets a key of its own. */
+  readonly key: string | null;
+  readonly operator: KeyObject | null;
+}
+
+export interface Published {
+  readonly response: PublishResponse;
+  /** This is the state of the run that was joined, or null if this publication created the run. */
+  readonly joined: RunEntry["state"] | null;
+}
+
+/** Publishes a plan. @throws PlanError or RefusedError if the swarm rejects it; LoadswarmError UNREACHABLE */
+export async function publishPlan(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
+  const { plan, key, operator } = publication;
+  const caller = (request: Call) => client.call(request, RETRY_FOR_MS);
+  const swarm = await fetchMembers(caller).catch(unlessRefused);
+  const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
+  if (loadThreads > 0) warnAboutVus(plan.plan, loadThreads, io);
+  await upload(caller, plan.blobs);
+  const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
+  // The response alone cannot tell whose run it is: older agents do not send `created`, and it is false for our own run
+  // if the response to an earlier attempt was lost.
+  const runsBefore = await fetchRuns(caller).catch(unlessRefused);
+  const failuresBefore = client.failures;
+  // A permit has a key in it.
+  const isOutdated = swarm?.members.some(
+    ({ id, protocolLevel = 0 }) => id === swarm.self && protocolLevel < JOIN_KEY_LEVEL,
+  );
+  const ownKey = permit === null && isOutdated !== true ? newJoinKey() : null;
+  const response = await post(caller, { ...publication, key: key ?? ownKey }, permit);
+  if (typeof response.run !== "string") {
+    const message = `the server at ${client.current} is not an agent`;
+    throw new LoadswarmError("UNREACHABLE", message, "Give the URL of an agent with --to URL.");
+  }
+  const isOurs = response.created === true;
+  const known = isOurs ? undefined : runsBefore?.find(({ run }) => run === response.run);
+  const hasLostRace = response.created === false && client.failures === failuresBefore;
+  return { response, joined: known?.state ?? (hasLostRace ? "scheduled" : null) };
+}
+
+/** The requests before a publication only improve its messages, so their refusal is no reason to give it up. */
+function unlessRefused(error: unknown): null {
+  if (error instanceof RefusedError) return null;
+  throw error;
+}
+
+async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPlan["blobs"]): Promise<void> {
+  for (const [sha256, body] of blobs) {
+    try {
+      const headers = { "content-type": "application/octet-stream" };
+      await caller({
+        method: "PUT",
+        path: `/api/v1/blobs/${sha256}`,
+        headers,
+        body,
+        timeoutMs: transferMs(body.length),
+      });
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.status === 404)) throw error;
+      const hint = "Upgrade all agents to the version of this command.";
+      throw new LoadswarmError("PLAN_INVALID", "the agent is too old to take scripts and files", hint, error);
+    }
+  }
+}
+
+/** An agent responds when its peers have the files too. This allows for a link of 100 kB per second. */
+export function transferMs(sizeBytes: number): number {
+  return 15_000 + Math.ceil(sizeBytes / 100);
+}
+
+async function post(
+  caller: (call: Call) => Promise<Record<string, unknown>>,
+  { file, plan, key }: Publication,
+  permit: string | null,
+): Promise<PublishResponse> {
+  const headers = {
+    "content-type": "application/json",
+    ...(key === null ? {} : { "idempotency-key": key }),
+    ...(permit === null ? {} : { "loadswarm-permit": permit }),
+  };
+  try {
+    const sizeBytes = plan.blobs.values().reduce((sum, { length }) => sum + length, 0);
+    const limit = plan.blobs.size === 0 ? {} : { timeoutMs: transferMs(sizeBytes) };
+    const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document, ...limit });
+    return response as unknown as PublishResponse;
+  } catch (error) {
+    if (error instanceof RefusedError && error.faults.length > 0) throw new PlanError(file, error.faults, error);
+    throw error;
+  }
+}

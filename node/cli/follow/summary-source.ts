@@ -1,0 +1,42 @@
+// Loads the summary that a user names on the command line, either by run id or by file.
+
+import { existsSync } from "node:fs";
+import { fetchSummary, MAX_RESPONSE_BYTES } from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { readBounded } from "../../loader/files/bounded-file.ts";
+import { readSummary } from "../../summary/read.ts";
+import { latestRun } from "./swarm-source.ts";
+
+/**
+ * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents. Without a
+ * name, the latest run is fetched.
+ * @throws LoadswarmError SUMMARY_INVALID, RUN_UNKNOWN, UNREACHABLE
+ */
+export async function summaryOf(name: string | undefined, connect: () => FailoverClient): Promise<Summary> {
+  if (name !== undefined && isFile(name)) return readSummary(textOf(name), name);
+  const client = connect();
+  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client, true)).run);
+}
+
+/**
+ * A name that looks like a path counts as a file, so that a wrong path gets a file error. Run ids never look like
+ * paths.
+ */
+function isFile(name: string): boolean {
+  return name === "-" || name.includes("/") || name.endsWith(".json") || existsSync(name);
+}
+
+function textOf(file: string): string {
+  const hint = "Give a file written by --json FILE, or the id of a run.";
+  let text: string | null;
+  try {
+    text = readBounded(file, MAX_RESPONSE_BYTES);
+  } catch (error) {
+    throw new LoadswarmError("SUMMARY_INVALID", `cannot read ${file}: ${fileReason(error, "read")}`, hint, error);
+  }
+  if (text === null) throw new LoadswarmError("SUMMARY_INVALID", `${file} is too large to be a summary`, hint);
+  return text;
+}

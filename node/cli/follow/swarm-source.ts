@@ -1,0 +1,96 @@
+// Gives access to a run in a swarm through any agent that responds.
+
+import {
+  type Call,
+  call,
+  fetchMembers,
+  fetchRuns,
+  fetchSummary,
+  type RunEntry,
+  runPath,
+  UnavailableError,
+} from "../../client/client.ts";
+import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { warn } from "../warnings.ts";
+import type { RunSource } from "./follow.ts";
+import type { LogPage } from "./script-log.ts";
+import { type ClientValues, tokenOf } from "./token.ts";
+
+/** A page of samples has over a megabyte, and may come from another agent. */
+const SAMPLES_TIMEOUT_MS = 15_000;
+
+/** Creates the client of a command that makes a few requests. */
+export function clientOf(values: ClientValues, io: Io, options: FailoverOptions = {}): FailoverClient {
+  const token = tokenOf(values, io);
+  const address = values.to.find((each) => each.startsWith("k8s://"));
+  const context = values["kube-context"];
+  if (address === undefined) {
+    if (context !== null) warn("--kube-context has no effect without --to k8s://NAMESPACE", io);
+    return new FailoverClient(values.to, { ...options, token });
+  }
+  if (values.to.length > 1) {
+    const hint = "It stands for all agents of that swarm, so give it alone.";
+    throw new LoadswarmError("USAGE", `--to ${address} cannot be combined with other addresses`, hint);
+  }
+  const open = async () =>
+    (await import("../../client/kubernetes/pod-directory.ts")).podDirectory(address, context, token, io);
+  return new FailoverClient(open, options);
+}
+
+/** Creates a client that notifies the user when it fails over to another agent, or finds none. */
+export function watchingClient(values: ClientValues, io: Io, note: (text: string) => void): FailoverClient {
+  return clientOf(values, io, {
+    onMoved: (from, to, why) => {
+      const problem = why instanceof UnavailableError ? why.message : `agent at ${from} is gone: ${why.message}`;
+      note(`${problem}; continuing with ${to}`);
+    },
+    onRetrying: (why, giveUpMs) => note(`${why.message}; trying all known agents for up to ${giveUpMs / 1000} s`),
+  });
+}
+
+/** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
+export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
+  const caller = (request: Call) => client.call(request);
+  // Logs and samples are polled, so one round is enough. An agent's error about a member would be that of any other.
+  const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
+  return {
+    run,
+    async logs(after) {
+      const none = { lines: [], next: after };
+      try {
+        const page = await askAny({ method: "GET", path: `${runPath(run)}/logs?after=${after}` });
+        return Array.isArray(page["lines"]) ? (page as unknown as LogPage) : none;
+      } catch (error) {
+        if (!(error instanceof LoadswarmError)) throw error;
+        // The next poll asks again.
+        return none;
+      }
+    },
+    plan,
+    samples: {
+      members: async () => (await fetchMembers(askAny)).members,
+      async read(member, after, isOver) {
+        const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
+        // Only a run with outputs needs the validator.
+        const { readSamplePage } = await import("../../metrics/samples/page.ts");
+        return readSamplePage(await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS }));
+      },
+    },
+    async setupData() {
+      const { data } = await caller({ method: "GET", path: `${runPath(run)}/setup` });
+      return typeof data === "string" ? data : null;
+    },
+    isOutOfReach: () => client.isOutOfReach,
+    summary: () => fetchSummary(caller, run),
+    stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),
+  };
+}
+
+/** Returns the most recently published run. @throws LoadswarmError RUN_UNKNOWN if there are no runs */
+export async function latestRun(client: FailoverClient, withStored = false): Promise<RunEntry> {
+  const [latest] = await fetchRuns((request) => client.call(request), withStored);
+  if (latest !== undefined) return latest;
+  throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", "Publish one: loadswarm publish PLAN --to URL");
+}

@@ -1,0 +1,93 @@
+// Reads another tool's command line by a table of its flags, and writes the help for that table.
+
+import { parseArgs } from "node:util";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { truthOf } from "../../common/truth.ts";
+import { nearest } from "../../plan/syntax/suggest.ts";
+import { warn } from "../warnings.ts";
+import { SWARM_FLAGS } from "./swarm-flags.ts";
+
+interface Spelling {
+  readonly name: string;
+  readonly short?: string;
+  /** The placeholder for the flag's value. A flag without one is a switch. */
+  readonly value?: string;
+  /** The flag has this value unless `=` gives it another, and never takes the next argument. */
+  readonly bare?: string;
+}
+
+/** A flag is honoured and has a help, or says why it has no effect, or says why it is refused and what to do instead. */
+export type PeerFlag = Spelling &
+  ({ readonly help: string } | { readonly noEffect: string } | { readonly refused: string });
+
+export interface PeerArguments {
+  /** The values of each flag that is honoured, in their order. A switch has `true` or `false`. */
+  readonly given: ReadonlyMap<string, readonly string[]>;
+  readonly positionals: readonly string[];
+}
+
+/**
+ * Warns about the flags that have no effect. `command` is what follows `loadswarm`, such as `k6 run`.
+ * @throws LoadswarmError USAGE for a flag that is unknown, refused or without its value
+ */
+export function parseFlags(
+  command: string,
+  flags: readonly PeerFlag[],
+  argv: readonly string[],
+  io: Pick<Io, "stderr">,
+): PeerArguments {
+  const seeHelp = `See: loadswarm ${command} --help`;
+  const options = Object.fromEntries(
+    flags.map(({ name, short, value, bare }) => {
+      const type = value === undefined || bare !== undefined ? "boolean" : "string";
+      return [name, { type, ...(short === undefined ? {} : { short }) }] as const;
+    }),
+  );
+  // Node would take the `=` of `-u=5` for a part of the value.
+  const args = argv.map((word) => {
+    const flag = /^-\w=/.test(word) ? flags.find(({ short }) => short === word[1]) : undefined;
+    return flag === undefined ? word : `--${flag.name}${word.slice(2)}`;
+  });
+  const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
+  const given = new Map<string, string[]>();
+  for (const token of tokens) {
+    if (token.kind !== "option") continue;
+    const flag = flags.find(({ name }) => name === token.name);
+    if (flag === undefined) {
+      const names = [...flags, ...SWARM_FLAGS].map(({ name }) => name);
+      const near = token.name.length > 1 ? nearest(token.name, names) : null;
+      const hint = near === null || near === token.name ? seeHelp : `Did you mean --${near}? ${seeHelp}`;
+      throw new LoadswarmError("USAGE", `unknown option ${token.rawName} for ${command}`, hint);
+    }
+    const value = valueOf(flag, token.value, seeHelp);
+    if (flag.value === undefined && value === "false" && !("help" in flag)) continue;
+    if ("refused" in flag) throw new LoadswarmError("USAGE", `${token.rawName} cannot be used: ${flag.refused}`, "");
+    if ("noEffect" in flag) warn(`${token.rawName} has no effect: ${flag.noEffect}`, io);
+    else given.set(flag.name, [...(given.get(flag.name) ?? []), value]);
+  }
+  return { given, positionals };
+}
+
+function valueOf({ name, value, bare }: PeerFlag, written: string | undefined, seeHelp: string): string {
+  if (value === undefined) {
+    const truth = truthOf(written ?? "true");
+    if (truth !== null) return String(truth);
+    throw new LoadswarmError("USAGE", `--${name}: ${JSON.stringify(written)} is not true or false`, seeHelp);
+  }
+  const text = written ?? bare;
+  if (text !== undefined) return text;
+  throw new LoadswarmError("USAGE", `--${name} needs a value`, `Write --${name} ${value}. ${seeHelp}`);
+}
+
+/** Returns a section of a help text. It also takes our own options, such as `SWARM_FLAGS`. */
+export function flagSection(title: string, flags: readonly PeerFlag[]): string {
+  const rows = flags.map((flag) => {
+    const value = flag.value === undefined ? "" : flag.bare === undefined ? ` ${flag.value}` : `[=${flag.value}]`;
+    const written = `${flag.short === undefined ? "" : `-${flag.short}, `}--${flag.name}${value}`;
+    if ("help" in flag) return [written, flag.help] as const;
+    return [written, "refused" in flag ? `refused: ${flag.refused}` : `no effect: ${flag.noEffect}`] as const;
+  });
+  const width = Math.max(...rows.map(([written]) => written.length));
+  return `${title}:\n${rows.map(([written, text]) => `  ${written.padEnd(width)}  ${text}\n`).join("")}`;
+}

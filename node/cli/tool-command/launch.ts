@@ -1,0 +1,25 @@
+// Runs the test of another tool's command line through `run`, or with --to through `publish`.
+
+import type { Io } from "../../common/io.ts";
+import type { Adaptation, Invocation } from "../invocation.ts";
+import type { Destination } from "./swarm-flags.ts";
+
+/** These are the options of `run` and `publish` that the tool's flags stand for. */
+export type Translated = Partial<Invocation<"run">["values"] & Invocation<"publish">["values"]>;
+
+/** Resolves to the exit code. */
+export async function launch(
+  destination: Destination,
+  source: string,
+  translated: Translated,
+  io: Io,
+  adaptation: Adaptation = {},
+): Promise<number> {
+  const common = { positionals: [source], io };
+  if (destination.command === "run") {
+    const { command } = await import("../commands/run.ts");
+    return command({ ...common, values: { ...destination.values, ...translated } }, adaptation);
+  }
+  const { command } = await import("../commands/publish.ts");
+  return command({ ...common, values: { ...destination.values, ...translated } }, adaptation);
+}

@@ -1,0 +1,70 @@
+// Takes loadswarm's own flags out of another tool's command line.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS } from "../../loader/options/source-options.ts";
+import type { OptionSpec } from "../../loader/options/spec.ts";
+import { COMMAND_SPECS } from "../args/command-specs.ts";
+import { AGENTS, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
+import { resolveOptions } from "../args/options.ts";
+import { PUSH } from "../args/push-options.ts";
+import type { Invocation } from "../invocation.ts";
+
+const REPORTS = COMMAND_SPECS.run.options.filter(({ name }) => ["junit", "markdown"].includes(name));
+
+/** The command line of every other tool gains these flags, unless the tool has one of the same name. */
+export const SWARM_FLAGS: readonly OptionSpec[] = [
+  ...CLIENT,
+  OPERATOR_KEY,
+  MIN_AGENTS,
+  AGENTS,
+  ...ENGINE,
+  MAX_FILES_SIZE,
+  ...PUSH,
+  ...REPORTS,
+  DRY_RUN,
+];
+
+/** Says where a test runs, with the values that the command for that place would have. */
+export type Destination =
+  | { readonly command: "run"; readonly values: Invocation<"run">["values"] }
+  | { readonly command: "publish"; readonly values: Invocation<"publish">["values"] };
+
+/**
+ * Returns the arguments that are left for the tool. Only the flag --to selects a swarm, and never a variable, because the
+ * tool's own command would have run on this machine. `theirs` has the tool's long flags without their dashes.
+ * @throws LoadswarmError USAGE, CONFIG_INVALID
+ */
+export async function takeSwarmFlags(
+  argv: readonly string[],
+  theirs: ReadonlySet<string>,
+  io: Pick<Io, "env">,
+  flags: readonly OptionSpec[] = SWARM_FLAGS,
+): Promise<{ destination: Destination; rest: string[] }> {
+  const ours: string[] = [];
+  const rest: string[] = [];
+  const given = new Set<string>();
+  const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
+  for (let i = 0; i < argv.length; i++) {
+    const [, name, equals] = (i < end && /^--([\w-]+)(=|$)/.exec(argv[i]!)) || [];
+    const spec = flags.find((each) => each.name === name && !theirs.has(name));
+    (spec === undefined ? rest : ours).push(argv[i]!);
+    if (spec === undefined) continue;
+    given.add(spec.name);
+    if (spec.type !== "boolean" && equals === "" && i + 1 < end) ours.push(argv[++i]!);
+  }
+  const command = given.has("to") ? "publish" : "run";
+  const all: readonly OptionSpec[] = COMMAND_SPECS[command].options;
+  const misplaced = [...given].find((name) => !all.some((spec) => spec.name === name));
+  if (misplaced !== undefined && command === "run")
+    throw new LoadswarmError("USAGE", `--${misplaced} needs --to`, "Leave it out to run the test on this machine.");
+  if (misplaced !== undefined) {
+    const hint = "The agents of a swarm get such settings when they start. Leave the flag out.";
+    throw new LoadswarmError("USAGE", `--${misplaced} cannot be used with --to`, hint);
+  }
+  // A variable such as LOADSWARM_RATE must not change what the tool's own options say.
+  const options = all.map((spec) => (flags.includes(spec) ? spec : { ...spec, flagOnly: true }));
+  const known = new Set(Object.values(COMMAND_SPECS).flatMap((spec) => spec.options.map(({ name }) => name)));
+  const { values } = await resolveOptions(command, { summary: "", positionals: [], options }, [], known, ours, io.env);
+  return { destination: { command, values } as unknown as Destination, rest };
+}

@@ -1,0 +1,263 @@
+// Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
+
+import type { RunView } from "../agent/run-view.ts";
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
+import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
+import { printable } from "../common/printable.ts";
+import type { Summary } from "../core/summary-type.ts";
+import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
+import { type Timeout, whileAlive } from "./liveness-timeout.ts";
+
+/**
+ * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
+ */
+const TIMEOUT_MS = 3000;
+/** A probe may share a slow link with an upload. A shorter timeout would end such uploads, and a longer one would delay a failover. */
+const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
+/**
+ * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
+ */
+export const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
+
+export interface PublishResponse {
+  readonly run: string;
+  readonly plan: string;
+  /** The start time is in RFC 3339 format, or null while the run waits for its minimum number of agents. */
+  readonly startsAt: string | null;
+  readonly members: number;
+  readonly acceptedBy: string;
+  /** This is false if the run existed before the request. Older agents do not send it. */
+  readonly created?: boolean;
+}
+
+export interface Member {
+  readonly id: string;
+  readonly name: string;
+  readonly zone: string;
+  readonly state: string;
+  readonly weight: number;
+  /** The member's share of the swarm's rate is between 0 and 1. */
+  readonly share: number;
+  /** Agents of the first release do not send this. */
+  readonly protocolLevel?: number;
+  /** This is the origin of the member's HTTP API, or empty if it has no API. */
+  readonly api: string;
+}
+
+export interface MembersResponse {
+  readonly self: string;
+  /** This is false while the agent does not hear a quorum of its swarm. Older agents do not send it. */
+  readonly quorum?: boolean;
+  readonly view: unknown;
+  readonly members: readonly Member[];
+}
+
+export type RunEntry = RunView;
+
+const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
+  400: "PLAN_INVALID",
+  401: "UNAUTHORIZED",
+  403: "KEY_MISSING",
+  404: "RUN_UNKNOWN",
+  409: "RUN_FIXED",
+  413: "PLAN_TOO_LARGE",
+  422: "PLAN_INVALID",
+  429: "UNAUTHORIZED",
+};
+
+/** An agent rejected the request with a 4xx status. If the request was a plan, `faults` lists the plan's errors. */
+export class RefusedError extends LoadswarmError {
+  readonly status: number;
+  readonly faults: readonly PlanDiagnostic[];
+
+  constructor(base: string, status: number, message: string, hint: unknown, faults: readonly PlanDiagnostic[]) {
+    const detail =
+      typeof hint === "string" && hint !== "" ? printable(hint) : `This error came from the agent at ${base}.`;
+    super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
+    this.status = status;
+    this.faults = faults;
+  }
+}
+
+/** An agent responded that it cannot serve the request now, for example because it has no quorum. */
+export class UnavailableError extends LoadswarmError {
+  constructor(base: string, message: unknown, hint: unknown) {
+    super("UNREACHABLE", `${base}: ${printable(String(message))}`, printable(String(hint)));
+  }
+}
+
+/** No HTTP response arrived, so the agent or the way to it may be gone. */
+export class SilenceError extends LoadswarmError {
+  constructor(endpoint: Pick<Endpoint, "name" | "hint">, reason: string, cause?: unknown) {
+    const { message, hint } = unreachable(endpoint, reason);
+    super("UNREACHABLE", message, hint, cause);
+  }
+}
+
+export interface Call {
+  readonly method: string;
+  /** The path is relative to the agent's origin, for example `/api/v1/runs`. */
+  readonly path: string;
+  readonly body?: string | Uint8Array;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
+  readonly isGathered?: true;
+  /** The client waits this long, and probes only over a second route, because an upload may crowd probes out. */
+  readonly timeoutMs?: number;
+}
+
+export interface RawResponse {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: Buffer;
+}
+
+/** Sends a request to an agent and returns the whole response, whatever its status. @throws SilenceError */
+export async function exchange(endpoint: Endpoint, request: Call): Promise<RawResponse> {
+  const { method, path, body, headers = {}, timeoutMs = TIMEOUT_MS } = request;
+  const timeout = timeoutOf(endpoint, request);
+  try {
+    const response = await fetchFrom(endpoint, path, {
+      method,
+      headers,
+      ...(body === undefined ? {} : { body: typeof body === "string" ? body : unshared(body) }),
+      signal: timeout.signal,
+    });
+    return { status: response.status, headers: response.headers, body: await boundedBody(response) };
+  } catch (error) {
+    throw new SilenceError(endpoint, reasonOf(error, timeoutMs), error);
+  } finally {
+    timeout.end();
+  }
+}
+
+function timeoutOf(endpoint: Endpoint, { isGathered, timeoutMs }: Call): Timeout {
+  if (isGathered) return whileAlive(async () => endpoint, TIMEOUT_MS);
+  if (timeoutMs !== undefined && endpoint.secondRoute !== undefined)
+    return whileAlive(endpoint.secondRoute, TRANSFER_PROBE_TIMEOUT_MS, timeoutMs);
+  return { signal: AbortSignal.timeout(timeoutMs ?? TIMEOUT_MS), end: () => undefined };
+}
+
+/**
+ * Sends a request to an agent, which may be given by its origin, and returns the JSON response.
+ * @throws LoadswarmError UNREACHABLE if there is no response or it is not from an agent; RefusedError for a 4xx status.
+ */
+export async function call(agent: string | Endpoint, request: Call): Promise<Record<string, unknown>> {
+  const endpoint = typeof agent === "string" ? endpointAt(agent, null) : agent;
+  const base = endpoint.name;
+  const { status, body } = await exchange(endpoint, request);
+  const json = parseObject(body.toString("utf8"));
+  if (status >= 200 && status < 300 && json !== null) return json;
+  if (status >= 400 && status < 500 && typeof json?.["error"] === "string") {
+    throw new RefusedError(base, status, json["error"], json["hint"], diagnosticsOf(json["faults"]));
+  }
+  if (json?.["code"] === "UNREACHABLE") throw new UnavailableError(base, json["error"], json["hint"]);
+  const detail = typeof json?.["error"] === "string" ? `: ${printable(json["error"])}` : "";
+  throw unreachable(
+    endpoint,
+    json === null ? `HTTP ${status} from a server that is not an agent` : `HTTP ${status}${detail}`,
+  );
+}
+
+/** `fetch` refuses shared memory, in which large files are kept. */
+function unshared(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+  return bytes.buffer instanceof ArrayBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
+}
+
+export const VERSION_HINT = "Check that the URL points to an agent of the same version as this command.";
+
+/** Fetches the summary of a run. Throws the same errors as `call`. */
+export async function fetchSummary(
+  caller: (call: Call) => Promise<Record<string, unknown>>,
+  run: string,
+): Promise<Summary> {
+  const json = await caller({ method: "GET", path: runPath(run), isGathered: true });
+  if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
+  throw new LoadswarmError(
+    "UNREACHABLE",
+    `run ${run}: the agent's response is not a loadswarm.summary/1 document`,
+    VERSION_HINT,
+  );
+}
+
+export const runPath = (run: string): string => `/api/v1/runs/${encodeURIComponent(run)}`;
+
+/** Fetches the swarm's members as one agent sees them. Throws the same errors as `call`. */
+export async function fetchMembers(caller: (call: Call) => Promise<Record<string, unknown>>): Promise<MembersResponse> {
+  const json = await caller({ method: "GET", path: "/api/v1/members" });
+  if (Array.isArray(json["members"])) return json as unknown as MembersResponse;
+  throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of members", VERSION_HINT);
+}
+
+/** Fetches the runs that an agent knows, newest first, and with `withStored` its history too. Throws the same errors as `call`. */
+export async function fetchRuns(
+  caller: (call: Call) => Promise<Record<string, unknown>>,
+  withStored = false,
+): Promise<RunEntry[]> {
+  const { runs } = await caller({ method: "GET", path: "/api/v1/runs" });
+  if (!Array.isArray(runs))
+    throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of runs", VERSION_HINT);
+  return (runs as RunEntry[]).filter(({ archived }) => withStored || !archived);
+}
+
+const NO_AGENT_HINT =
+  "Is an agent running there? Start one with `loadswarm agent`, or choose another one with --to URL.";
+
+function unreachable({ name, hint = NO_AGENT_HINT }: Pick<Endpoint, "name" | "hint">, reason: string): LoadswarmError {
+  return new LoadswarmError("UNREACHABLE", `cannot reach an agent at ${name} (${reason})`, hint);
+}
+
+const UNTRUSTED = "its certificate is not trusted; name the file of its CA in NODE_EXTRA_CA_CERTS";
+const REASONS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "connection refused",
+  ECONNRESET: "connection reset",
+  ENOTFOUND: "unknown host name",
+  EAI_AGAIN: "temporary DNS failure",
+  EHOSTUNREACH: "no route to host",
+  UND_ERR_SOCKET: "connection closed",
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
+  ERR_SSL_WRONG_VERSION_NUMBER: "the server does not use TLS; use http://",
+};
+
+function reasonOf(error: unknown, timeoutMs: number): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error.name === "TimeoutError") return `no response within ${Math.round(timeoutMs / 1000)} s`;
+  const cause = error.cause instanceof Error ? error.cause : error;
+  const code = "code" in cause ? String(cause.code) : "";
+  return REASONS[code] ?? (cause.message || code);
+}
+
+async function boundedBody(response: Response): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of response.body ?? []) {
+    sizeBytes += chunk.length;
+    if (sizeBytes > MAX_RESPONSE_BYTES) throw new Error("the response is too large");
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+function parseObject(text: string): Record<string, unknown> | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return value !== null && typeof value === "object" && !Array.isArray(value)
+      ? (value as Record<string, unknown>)
+      : null;
+  } catch {
+    return null;
+  }
+}
+
+function diagnosticsOf(value: unknown): PlanDiagnostic[] {
+  if (!Array.isArray(value)) return [];
+  return value.slice(0, 100).map((each) => ({
+    path: printable(String(each?.path ?? "")),
+    line: Number(each?.line ?? 0),
+    column: Number(each?.column ?? 0),
+    message: printable(String(each?.message ?? "")),
+  }));
+}

@@ -1,0 +1,62 @@
+// Turns what kubectl wrote when it failed into one error that names the cause and the remedy.
+
+import { LoadswarmError } from "../../common/errors.ts";
+
+/** This has what a message needs to say where kubectl was working. */
+export interface Place {
+  readonly namespace: string;
+  /** This is null inside a pod, where kubectl uses the service account. */
+  readonly context: string | null;
+}
+
+const FORBIDDEN = /User "(.*?)" cannot (\w+) resource "([\w/]+)"/;
+export const NOT_LOGGED_IN =
+  /You must be logged in|\(Unauthorized\)|: Unauthorized|getting credentials|provide credentials/;
+
+export function placeText({ namespace, context }: Place): string {
+  return `the namespace ${namespace}${context === null ? "" : ` of the context ${context}`}`;
+}
+
+export function kubectlText({ namespace, context }: Place, args: string): string {
+  return `kubectl ${context === null ? "" : `--context ${context} `}-n ${namespace} ${args}`;
+}
+
+/** Returns kubectl's own reason. It logs each attempt first, and a plug-in may add advice afterwards. */
+export function reasonIn(stderr: string): string {
+  const lines = stderr.split(/\r?\n/).filter((line) => line.trim() !== "");
+  const own = lines.filter((line) => !/^[EWI]\d{4} /.test(line));
+  const line = own.findLast((each) => /^(error|Unable to|The connection)/i.test(each)) ?? own.at(-1) ?? lines.at(-1);
+  return line?.replace(/^error: /, "").trim() ?? "kubectl gave no reason";
+}
+
+/** Returns the error for a failure that another attempt would not mend, or null for any other. */
+export function lastingFailure(stderr: string, place: Place): LoadswarmError | null {
+  const [, code] = /^cannot start kubectl: (.*)/m.exec(stderr) ?? [];
+  if (code !== undefined) {
+    const why = code === "ENOENT" ? "is not on the PATH" : `cannot be started (${code})`;
+    const hint = "Install it (https://kubernetes.io/docs/tasks/tools/), or give the URL of an agent with --to URL.";
+    return new LoadswarmError("CONFIG_INVALID", `--to k8s:// needs kubectl, which ${why}`, hint);
+  }
+  const [, user, verb, resource] = FORBIDDEN.exec(stderr) ?? [];
+  if (user !== undefined) return forbidden(user, verb!, resource!, place);
+  if (!/\(Forbidden\)|is forbidden/.test(stderr)) return null;
+  const hint = "Ask the cluster's administrator for the Role under “Permissions” in docs/kubernetes.md.";
+  return new LoadswarmError("UNAUTHORIZED", `access to ${placeText(place)} is refused: ${reasonIn(stderr)}`, hint);
+}
+
+export function notLoggedIn(reason: string, place: Place): LoadswarmError {
+  const hint = `Log in to the cluster again, until this works: ${kubectlText(place, "get pods")}`;
+  return new LoadswarmError("UNAUTHORIZED", `kubectl is not logged in for ${placeText(place)}: ${reason}`, hint);
+}
+
+function forbidden(user: string, verb: string, resource: string, place: Place): LoadswarmError {
+  const message = `the user ${user} may not ${verb} ${resource} in ${placeText(place)}`;
+  const ask = `ask for a Role with the verb ${verb} on ${resource}; docs/kubernetes.md has one under “Permissions”.`;
+  if (resource === "secrets") {
+    const hint = `Give a token with --token-file FILE or LOADSWARM_TOKEN, or ${ask}`;
+    return new LoadswarmError("UNAUTHORIZED", `the agents need a token, and ${message}`, hint);
+  }
+  // The API server refuses a namespace that does not exist in the same words.
+  const first = verb === "list" ? "Check the name of the namespace, or" : "To forward a port to an agent,";
+  return new LoadswarmError("UNAUTHORIZED", message, `${first} ${ask}`);
+}

@@ -1,0 +1,63 @@
+// Starts the user's kubectl as a process that cannot outlive the command.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import type { Socket } from "node:net";
+import { fileURLToPath } from "node:url";
+import type { Io } from "../../common/io.ts";
+
+const TETHER = fileURLToPath(new URL("./tether.ts", import.meta.url));
+/** A forward writes to stderr for as long as it lives, and only the end explains why it failed. */
+const MAX_STDERR_CHARS = 16_384;
+
+const running = new Set<KubectlProcess>();
+process.on("exit", () => running.forEach((each) => each.kill()));
+
+export class KubectlProcess {
+  stderr = "";
+  /** Resolves to the exit code, or to null if the process was killed. */
+  readonly ended: Promise<number | null>;
+  readonly #child: ChildProcess;
+  readonly #leadsGroup: boolean;
+
+  /** With `hasTerminal`, an authentication plug-in can ask the user. Without it, Ctrl-C does not reach the process. */
+  constructor(args: readonly string[], env: Io["env"], hasTerminal: boolean, onStdout: (text: string) => void) {
+    const { LOADSWARM_TOKEN: _token, ...others } = env;
+    this.#leadsGroup = !hasTerminal && process.platform !== "win32";
+    this.#child = spawn(process.execPath, [TETHER, ...args], {
+      env: others,
+      stdio: [hasTerminal ? "inherit" : "ignore", "pipe", "pipe", "ipc"],
+      detached: this.#leadsGroup,
+      windowsHide: true,
+    });
+    running.add(this);
+    this.#child.stdout!.setEncoding("utf8").on("data", onStdout);
+    this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
+      this.stderr = (this.stderr + text).slice(-MAX_STDERR_CHARS);
+    });
+    this.ended = new Promise<number | null>((resolve) => {
+      this.#child.on("close", resolve).on("error", (error) => {
+        this.stderr += `cannot start kubectl: ${error.message}\n`;
+        resolve(1);
+      });
+    }).finally(() => running.delete(this));
+  }
+
+  /** Lets the command exit while this process still runs. */
+  unref(): void {
+    const { stdout, stderr, channel } = this.#child;
+    for (const handle of [this.#child, channel, stdout as Socket, stderr as Socket]) handle?.unref();
+  }
+
+  kill(): void {
+    if (!running.delete(this) || this.#child.pid === undefined) return;
+    try {
+      if (this.#leadsGroup) process.kill(-this.#child.pid, "SIGKILL");
+      else this.#child.kill();
+    } catch {
+      // The process has ended by itself.
+    }
+    // A plug-in that kubectl started may hold the pipes open.
+    this.#child.stdout!.destroy();
+    this.#child.stderr!.destroy();
+  }
+}

@@ -1,0 +1,190 @@
+// Implements `--to k8s://NAMESPACE`: it lists the ready agents of a namespace and keeps forwarded ports to them.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { decodeText } from "../../common/text-encoding.ts";
+import { exchange, SilenceError } from "../client.ts";
+import type { Directory, Endpoint } from "../endpoint.ts";
+import { kubectlText, placeText } from "./failures.ts";
+import { type Forward, Kubectl, KubectlError } from "./kubectl.ts";
+import { AGENT_SELECTOR, type AgentPod, agentPodOf, chooseSwarm, noReadyAgent, type PodObject } from "./pods.ts";
+
+/** One round tries this many pods. Each silent one takes seconds, and the next round begins with those not yet tried. */
+const MAX_LISTED = 4;
+/** If the Secret has a token of this name, that one is used, so that the audit log does not name somebody else. */
+const TOKEN_NAME = "kubernetes";
+
+/** `address` is `k8s://NAMESPACE` or `k8s://NAMESPACE/NAME`. With a `token`, no Secret is read. */
+export async function podDirectory(
+  address: string,
+  context: string | null,
+  token: string | null,
+  io: Io,
+): Promise<Directory> {
+  const [namespace, wanted = null] = address.slice("k8s://".length).split("/");
+  return new PodDirectory(await Kubectl.open(namespace!, context, io), wanted, token);
+}
+
+class PodDirectory implements Directory {
+  readonly #kubectl: Kubectl;
+  readonly #wanted: string | null;
+  readonly #token: string | null;
+  /** These are all pods that have been listed, by the name that messages use. */
+  readonly #pods = new Map<string, AgentPod>();
+  readonly #routes = new Map<string, Promise<Endpoint>>();
+  /** Kubernetes calls a pod ready for most of a minute after its node fell silent, so the failures are remembered. */
+  readonly #failedAtMs = new Map<string, number>();
+  #swarm: string | null = null;
+  #listing: Promise<readonly string[]> | null = null;
+
+  constructor(kubectl: Kubectl, wanted: string | null, token: string | null) {
+    this.#kubectl = kubectl;
+    this.#wanted = wanted;
+    this.#token = token;
+  }
+
+  list(): Promise<readonly string[]> {
+    return (this.#listing ??= this.#list().finally(() => (this.#listing = null)));
+  }
+
+  open(name: string): Promise<Endpoint> {
+    const pod = this.#pods.get(name)!;
+    return reusing(this.#routes, name, async (forget) => {
+      const fail = (): void => void (forget() && this.#failedAtMs.set(name, performance.now()));
+      return this.#connect(name, pod, fail).catch((error: unknown) => {
+        fail();
+        throw error instanceof KubectlError ? new SilenceError(this.#described(name, pod), error.reason) : error;
+      });
+    });
+  }
+
+  async #list(): Promise<readonly string[]> {
+    const { place } = this.#kubectl;
+    const { items } = await this.#kubectl.get<{ items: PodObject[] }>("pods", `--selector=${AGENT_SELECTOR}`);
+    const all = items.map(agentPodOf);
+    if (all.length > 0) this.#swarm ??= chooseSwarm(all, this.#wanted, place);
+    else if (this.#swarm === null) await this.#checkNamespace();
+    const own = all.filter(({ swarm }) => this.#swarm === null || swarm === this.#swarm);
+    const ready = new Map(own.filter((pod) => pod.whyNotReady === null).map((pod) => [`pod/${pod.name}`, pod]));
+    for (const [name, route] of this.#routes) if (!ready.has(name)) route.then((each) => each.close!()).catch(() => {});
+    if (ready.size === 0) throw noReadyAgent(own, place);
+    for (const [name, pod] of ready) this.#pods.set(name, pod);
+    return this.#inOrder([...ready.keys()]).slice(0, MAX_LISTED);
+  }
+
+  /** Nodes that have failed come last. Otherwise each node has a turn, oldest pod first, since a new one may not have joined. */
+  #inOrder(names: readonly string[]): string[] {
+    const podOf = (name: string): AgentPod => this.#pods.get(name)!;
+    const nodeFailedAtMs = new Map<string, number>();
+    for (const [name, atMs] of this.#failedAtMs)
+      nodeFailedAtMs.set(podOf(name).node, Math.max(atMs, nodeFailedAtMs.get(podOf(name).node) ?? 0));
+    const failedAtMs = (name: string): number => this.#failedAtMs.get(name) ?? 0;
+    const byAge = names.toSorted(
+      (a, b) => failedAtMs(a) - failedAtMs(b) || podOf(a).createdAt.localeCompare(podOf(b).createdAt),
+    );
+    return [...Map.groupBy(byAge, (name) => podOf(name).node)]
+      .flatMap(([node, all]) => all.map((name, turn) => ({ name, turn, atMs: nodeFailedAtMs.get(node) ?? 0 })))
+      .sort((a, b) => a.turn - b.turn || a.atMs - b.atMs)
+      .map(({ name }) => name);
+  }
+
+  /** A namespace that does not exist has no pods either. Few users may read namespaces, so a refusal says nothing. */
+  async #checkNamespace(): Promise<void> {
+    const { namespace, context } = this.#kubectl.place;
+    const error = await this.#kubectl.get("namespace", namespace).catch((failure: unknown) => failure);
+    if (!(error instanceof KubectlError && error.reason.includes("(NotFound)"))) return;
+    const find = `kubectl ${context === null ? "" : `--context ${context} `}get pods -A -l ${AGENT_SELECTOR}`;
+    const hint = `Choose another context with --kube-context, or find the namespace of the agents: ${find}`;
+    throw new LoadswarmError("USAGE", `${placeText(this.#kubectl.place)} does not exist`, hint);
+  }
+
+  #described(name: string, pod: AgentPod): { name: string; hint: string } {
+    const look = kubectlText(this.#kubectl.place, `describe pod ${pod.name}`);
+    return { name, hint: `Check the pod and its node: ${look}` };
+  }
+
+  /** `onClose` is called when the route has failed or was given up. */
+  async #connect(name: string, pod: AgentPod, onClose: () => void): Promise<Endpoint> {
+    const token = this.#token ?? (await this.#tokenOf(pod));
+    const forwards: Forward[] = [];
+    let isClosed = false;
+    const close = (): void => {
+      isClosed = true;
+      onClose();
+      for (const forward of forwards) forward.process.kill();
+    };
+    const forward = async (onEnd: () => void): Promise<number> => {
+      const opened = await this.#kubectl.forward(pod.name, pod.apiPort);
+      forwards.push(opened);
+      if (isClosed) opened.process.kill();
+      // Another program may take the port from now on, and must not receive the token.
+      void opened.process.ended.then(onEnd);
+      return opened.port;
+    };
+    try {
+      const first = await withScheme({ ...this.#described(name, pod), token }, await forward(close));
+      // All connections of one forward share one stream to the API server, in which a probe would wait for an upload.
+      const second = new Map<string, Promise<Endpoint>>();
+      const secondRoute = () =>
+        reusing(second, name, async (forget) => {
+          const port = await forward(forget).catch((error: unknown) => {
+            forget();
+            throw error instanceof KubectlError ? new Error(error.reason) : error;
+          });
+          return { ...first, origin: first.origin.replace(/\d+$/, String(port)) };
+        });
+      return { ...first, secondRoute, close };
+    } catch (error) {
+      close();
+      throw error;
+    }
+  }
+
+  /** The Secret is read for each new route, because its tokens may have been replaced during a long run. */
+  async #tokenOf({ tokenSecret }: AgentPod): Promise<string | null> {
+    if (tokenSecret === null) return null;
+    const [{ chooseToken }, { data }] = await Promise.all([
+      import("../../api/access/tokens.ts"),
+      this.#kubectl.get<{ data?: Record<string, string> }>("secret", tokenSecret).catch((error: unknown) => {
+        if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return { data: undefined };
+        throw error;
+      }),
+    ]);
+    const token = chooseToken(decodeText(Buffer.from(data?.["tokens"] ?? "", "base64")), TOKEN_NAME);
+    if (token !== null) return token;
+    throw new LoadswarmError(
+      "UNAUTHORIZED",
+      `the agents need a token, and ${placeText(this.#kubectl.place)} has no Secret ${tokenSecret} with one under the key "tokens"`,
+      "Give a token with --token-file FILE or LOADSWARM_TOKEN.",
+    );
+  }
+}
+
+/** Opens a route unless `routes` has it. `forget` removes that very route, and returns false if it is already gone. */
+function reusing(
+  routes: Map<string, Promise<Endpoint>>,
+  name: string,
+  open: (forget: () => boolean) => Promise<Endpoint>,
+): Promise<Endpoint> {
+  const route: Promise<Endpoint> = routes.get(name) ?? open(() => routes.get(name) === route && routes.delete(name));
+  routes.set(name, route);
+  return route;
+}
+
+/** Finds out whether the agent serves TLS, which only its ConfigMap would tell. @throws SilenceError */
+async function withScheme(agent: Omit<Endpoint, "origin">, port: number): Promise<Endpoint> {
+  const probe = { method: "GET", path: "/livez" };
+  const plain = { ...agent, origin: `http://127.0.0.1:${port}` };
+  try {
+    await exchange(plain, probe);
+    return plain;
+  } catch (error) {
+    if (((error as Error).cause as Error).name === "TimeoutError") throw error;
+    // No certificate names 127.0.0.1. The API server, whose certificate kubectl has checked, vouches for the pod.
+    const { Agent } = await import("undici");
+    const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: false } });
+    const secure = { ...agent, origin: `https://127.0.0.1:${port}`, dispatcher };
+    await exchange(secure, probe).catch(() => Promise.reject(error));
+    return secure;
+  }
+}

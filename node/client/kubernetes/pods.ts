@@ -1,0 +1,103 @@
+// Reads from Kubernetes' pods which swarm each agent belongs to, whether it is ready, and how to reach its API.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { kubectlText, type Place, placeText } from "./failures.ts";
+
+/** The manifests and the chart of every release put this label on the pods of agents, and on no others. */
+export const AGENT_SELECTOR = "loadswarm.io/agent=true";
+const DEFAULT_API_PORT = 7480;
+
+/** This is the part of a Pod object that matters here. */
+export interface PodObject {
+  readonly metadata: {
+    readonly name: string;
+    readonly creationTimestamp?: string;
+    readonly deletionTimestamp?: string;
+    readonly labels?: Readonly<Record<string, string>>;
+    readonly ownerReferences?: readonly { readonly name: string }[];
+  };
+  readonly spec: {
+    readonly nodeName?: string;
+    readonly containers: readonly { readonly env?: readonly { readonly name: string; readonly value?: string }[] }[];
+    readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName?: string } }[];
+  };
+  readonly status?: {
+    readonly phase?: string;
+    readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason?: string }[];
+    readonly containerStatuses?: readonly { readonly state?: { readonly waiting?: { readonly reason?: string } } }[];
+  };
+}
+
+export interface AgentPod {
+  readonly name: string;
+  /** This is the name of its DaemonSet or Deployment, or else its own. */
+  readonly workload: string;
+  readonly node: string;
+  readonly createdAt: string;
+  /** Agents form one swarm if they look for each other under the same name and have the same key. */
+  readonly swarm: string;
+  /** This is null if the pod is ready. */
+  readonly whyNotReady: string | null;
+  readonly apiPort: number;
+  readonly tokenSecret: string | null;
+}
+
+export function agentPodOf(pod: PodObject): AgentPod {
+  const { name, labels, ownerReferences, creationTimestamp = "" } = pod.metadata;
+  const variables = pod.spec.containers.flatMap(({ env = [] }) => env);
+  const variable = (wanted: string) => variables.find((each) => each.name === wanted)?.value ?? "";
+  const secret = (volume: string) => pod.spec.volumes?.find((each) => each.name === volume)?.secret?.secretName ?? null;
+  return {
+    name,
+    workload: ownerReferences?.[0]?.name.replace(`-${labels?.["pod-template-hash"]}`, "") ?? name,
+    node: pod.spec.nodeName ?? "",
+    createdAt: creationTimestamp,
+    swarm: `${variable("LOADSWARM_JOIN_DNS")} ${secret("swarm-key")}`,
+    whyNotReady: whyNotReady(pod),
+    apiPort: Number(/:(\d+)$/.exec(variable("LOADSWARM_API"))?.[1] ?? DEFAULT_API_PORT),
+    tokenSecret: secret("api-tokens"),
+  };
+}
+
+function whyNotReady({ metadata, status = {} }: PodObject): string | null {
+  const { phase, conditions = [], containerStatuses = [] } = status;
+  if (metadata.deletionTimestamp !== undefined) return "Terminating";
+  if (conditions.some((each) => each.type === "Ready" && each.status === "True")) return null;
+  const waiting = containerStatuses.map(({ state }) => state?.waiting?.reason).find((reason) => reason !== undefined);
+  const unscheduled = conditions.find((each) => each.type === "PodScheduled")?.reason;
+  return waiting ?? unscheduled ?? (phase === undefined || phase === "Running" ? "not ready" : phase);
+}
+
+/**
+ * Returns the swarm that has the workload or the pod `wanted`, or the only swarm. It is null if no agent is ready.
+ * @throws LoadswarmError USAGE
+ */
+export function chooseSwarm(pods: readonly AgentPod[], wanted: string | null, place: Place): string | null {
+  const named = pods.filter(({ name, workload }) => wanted === null || wanted === name || wanted === workload);
+  // Pods that are leaving or cannot start do not make the choice ambiguous.
+  const ready = named.filter((pod) => pod.whyNotReady === null);
+  const swarms = new Set((ready.length > 0 || wanted === null ? ready : named).map(({ swarm }) => swarm));
+  if (swarms.size === 1 || (swarms.size === 0 && wanted === null)) return [...swarms][0] ?? null;
+  const choices = Array.from(Map.groupBy(pods, ({ swarm }) => swarm).values(), ([first]) => {
+    const { name, workload, swarm } = first!;
+    const isShared = pods.some((other) => other.workload === workload && other.swarm !== swarm);
+    return `--to k8s://${place.namespace}/${isShared ? name : workload}`;
+  });
+  const problem = swarms.size === 0 ? `has no workload or pod of agents named ${wanted}` : `has ${swarms.size} swarms`;
+  throw new LoadswarmError("USAGE", `${placeText(place)} ${problem}`, `Choose a swarm: ${choices.join(" or ")}`);
+}
+
+export function noReadyAgent(pods: readonly AgentPod[], place: Place): LoadswarmError {
+  if (pods.length === 0) {
+    const hint =
+      "Check the namespace and the context, or install the agents as docs/kubernetes.md shows.\n" +
+      "The DaemonSet runs them only on labelled nodes: kubectl label node NAME loadswarm.io/pool=true";
+    return new LoadswarmError("UNREACHABLE", `${placeText(place)} has no pods of agents`, hint);
+  }
+  const states = Array.from(
+    Map.groupBy(pods, (pod) => pod.whyNotReady),
+    ([why, { length }]) => `${length} ${why}`,
+  );
+  const hint = `Wait for the pods to start, or see what stops them: ${kubectlText(place, `describe pod ${pods[0]!.name}`)}`;
+  return new LoadswarmError("UNREACHABLE", `no agent is ready in ${placeText(place)} (${states.join(", ")})`, hint);
+}

@@ -1,0 +1,59 @@
+// Signs a permit for a plan on the operator's machine, so that no agent ever sees the private key.
+
+import { randomBytes, type KeyObject } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { keyHash } from "../agent/permission.ts";
+import { LoadswarmError } from "../common/errors.ts";
+import { fileReason } from "../common/file-errors.ts";
+import { decodeText } from "../common/text-encoding.ts";
+import { notAfterOf } from "../core/runs/run-record.ts";
+import type { LoadedPlan } from "../loader/files/plan-file.ts";
+import { makePermit, readOperatorKey } from "../wire/permit.ts";
+import { planHash } from "../wire/plan-hash.ts";
+import type { Call } from "./client.ts";
+
+/**
+ * A permit's expiry has this margin for the delay until the start and for clock skew. A larger margin would keep a
+ * leaked permit valid for longer.
+ */
+const SLACK_MS = 10 * 60_000;
+
+/**
+ * Reads an operator key. @throws LoadswarmError KEY_MISSING if the file is unreadable, CONFIG_INVALID if it is not a
+ * key
+ */
+export function readKeyFile(file: string): KeyObject {
+  const keygenHint = "create one with `loadswarm keygen --operator --out operator.key`";
+  let pem: string;
+  try {
+    pem = decodeText(readFileSync(file));
+  } catch (cause) {
+    throw new LoadswarmError(
+      "KEY_MISSING",
+      `the operator key ${file} cannot be read: ${fileReason(cause, "read")}`,
+      keygenHint,
+      cause,
+    );
+  }
+  try {
+    return readOperatorKey(pem);
+  } catch (cause) {
+    throw new LoadswarmError("CONFIG_INVALID", `${file} is not an operator key`, keygenHint, cause);
+  }
+}
+
+/** Fetches the swarm's name from an agent and signs the plan for that swarm. `key` is the optional idempotency key. */
+export async function permitFor(
+  caller: (call: Call) => Promise<Record<string, unknown>>,
+  operator: KeyObject,
+  { plan, document }: LoadedPlan,
+  key: string | null,
+): Promise<string> {
+  const { swarm } = await caller({ method: "GET", path: "/api/v1/swarm" });
+  return makePermit(operator, {
+    swarm: String(swarm),
+    planHash: planHash(document),
+    keyHash: keyHash(key ?? randomBytes(16).toString("hex")),
+    notAfterMs: notAfterOf(plan, Date.now() + plan.start.delayMs) + SLACK_MS,
+  });
+}

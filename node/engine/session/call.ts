@@ -1,0 +1,230 @@
+// Carries one request of a session at a time: through the gate, to the driver, and back to the recording and the caller.
+
+import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
+import { monotonicMs } from "../base/clock.ts";
+import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../base/driver.ts";
+import type { Waiter } from "../base/gate.ts";
+import { type Answers, answersOf, awaitsAnswer, timedOut } from "./answers.ts";
+import { type SessionContext, scenarioKeyOf } from "./context.ts";
+import type { EvaluationSink } from "./evaluation.ts";
+import { withCredentials } from "./observer.ts";
+import type { Operation } from "./operation.ts";
+
+/** The code that sent a request hears of its end through this, unless it has interrupted the iteration. */
+export interface Caller {
+  /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
+  onCapture(index: number, value: string | null): void;
+  /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
+  onDone(endMs: number, exchange?: Exchange): void;
+  /** The session has ended the iteration and aborted its other calls. A refusal comes with the guard's reason. */
+  onCutShort(endMs: number, isRefused: boolean, refusal?: Exchange): void;
+}
+
+export interface CallOwner {
+  readonly context: SessionContext;
+  readonly vu: number;
+  /** The target closed an idle connection without reading the request. */
+  onUnread(caller: Caller, exchange: Exchange): void;
+  /** This agent's allow-list refuses a target of the plan. */
+  onRefused(caller: Caller, origin: string, refusal: Exchange): void;
+}
+
+export class SessionCall implements Sink, Waiter, EvaluationSink {
+  readonly scenarioKey: string;
+  readonly #owner: CallOwner;
+  readonly #context: SessionContext;
+  readonly #answers: Answers;
+  #operation: Operation | null = null;
+  #request: PreparedRequest | null = null;
+  #caller: Caller | null = null;
+  /** Latency is measured from this time. It is NaN if the request has no scheduled time. */
+  #intendedMs = Number.NaN;
+  /** This is true while the driver has the request. */
+  #isSent = false;
+  #sentMs = 0;
+  #isResent = false;
+  #call: Call | null = null;
+  /** The exchange is set only while its checks and captures are evaluated. */
+  #exchange: Exchange | null = null;
+
+  constructor(owner: CallOwner) {
+    this.scenarioKey = scenarioKeyOf(owner.context);
+    this.#owner = owner;
+    this.#context = owner.context;
+    this.#answers = answersOf(owner.context);
+  }
+
+  get isIdle(): boolean {
+    return this.#request === null;
+  }
+
+  get caller(): Caller | null {
+    return this.#caller;
+  }
+
+  get vu(): number {
+    return this.#owner.vu;
+  }
+
+  get timing(): SessionContext["timing"] {
+    return this.#context.timing;
+  }
+
+  get series(): DriverSeries {
+    return this.#operation!.series;
+  }
+
+  assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
+    this.#operation = operation;
+    this.#request =
+      this.#context.observer === null ? request : { ...request, keepBody: true, borrowsBody: false, keepHeaders: true };
+    this.#caller = caller;
+    this.#intendedMs = intendedMs;
+    this.#isResent = false;
+  }
+
+  send(nowMs: number): void {
+    const { protocols, observer } = this.#context;
+    const operation = this.#operation!;
+    const request = this.#request!;
+    observer?.onRequest(operation, withCredentials(request));
+    protocols.counts.send();
+    this.#isSent = true;
+    this.#sentMs = nowMs;
+    this.#context.readDelays?.onSend(nowMs);
+    const call = operation.driver.send(request, this, nowMs);
+    // If the request settled synchronously, this object is idle again or already holds the call of the next one.
+    if (this.#isSent && this.#call === null) this.#call = call;
+  }
+
+  /** Sends the request now that the gate has opened. */
+  resume(): void {
+    if (!this.isIdle) this.send(monotonicMs());
+  }
+
+  abort(): void {
+    if (this.isIdle) return;
+    this.#context.gate.leave(this);
+    if (this.#isSent) {
+      const call = this.#call;
+      this.#takeBack();
+      this.#recordAborted(call?.abort());
+    }
+    this.#clear();
+  }
+
+  /** An overdue request counts as a timeout, because a target that hangs would otherwise pass every threshold. */
+  #recordAborted(exchange: Exchange | null | undefined): void {
+    const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
+    const waitedMs = nowMs - this.#sentMs - (this.#context.readDelays?.delayMs(this.#sentMs, nowMs) ?? 0);
+    if (this.#answers.isOverdue(waitedMs) && awaitsAnswer(operation.protocol, request))
+      operation.record(request, timedOut(exchange, this.#sentMs, nowMs), this.#intendedMs);
+    else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);
+  }
+
+  mayBegin(): boolean {
+    return this.#context.gate.isOpen();
+  }
+
+  matches(exchange: Exchange): boolean {
+    return this.#operation!.evaluation.matches?.(exchange, this) ?? true;
+  }
+
+  onHop(request: PreparedRequest, exchange: Exchange): void {
+    this.#context.observer?.onHop?.(request, exchange);
+  }
+
+  onDeferred(): void {
+    if (!this.#isSent) return;
+    this.#takeBack();
+    this.#context.gate.wait(this);
+  }
+
+  /** Ends the call without recording a request. */
+  onSkipped(): void {
+    if (!this.#isSent) return;
+    this.#takeBack();
+    this.#clear().onDone(monotonicMs());
+  }
+
+  onSettled(exchange: Exchange): void {
+    if (!this.#isSent) return;
+    this.#takeBack();
+    const { error } = exchange;
+    // A redirect that leaves the plan's targets is blocked too, but it has the status of that redirect.
+    if (error === "blocked" && exchange.status === 0) return this.#cutShort(exchange);
+    const operation = this.#operation!;
+    if (error === "idle_close") {
+      if (operation.ifUnread === "interrupt") return this.#cutShort(exchange);
+      if (operation.ifUnread === "resend" && !this.#isResent) return this.#resend(exchange);
+    }
+    if (error === null) {
+      this.#answers.add(exchange.endMs - exchange.startMs);
+      this.#context.readDelays?.onRead(exchange);
+    }
+    const isFailed = operation.record(this.#request!, exchange, this.#intendedMs);
+    this.#context.observer?.onResponse(operation, exchange, isFailed);
+    if (operation.isEvaluated) {
+      this.#exchange = exchange;
+      operation.evaluation.evaluate(exchange, this);
+      this.#exchange = null;
+    }
+    this.#clear().onDone(exchange.endMs, exchange);
+  }
+
+  onCheck(index: number, passed: boolean): void {
+    const { observer } = this.#context;
+    const exchange = this.#exchange!;
+    this.#operation!.recordCheck(index, passed, this.#request!, exchange);
+    if (observer === null) return;
+    const { evaluation } = this.#operation!;
+    const actual = exchange.error === null ? evaluation.actualOf(index, exchange) : null;
+    observer.onCheck(evaluation.checks[index]!.name, passed, actual);
+  }
+
+  storedCookies(): string | null {
+    return this.#request!.cookies?.headerFor(siteUrlOf(this.#request!)) ?? null;
+  }
+
+  onCapture(index: number, value: string | null, problem: string | null = null): void {
+    const operation = this.#operation!;
+    if (value === null) operation.recordMissingCapture(index, this.#request!, this.#exchange!, problem);
+    this.#context.observer?.onCapture(operation.evaluation.captures[index]!, value, problem);
+    this.#caller!.onCapture(index, value);
+  }
+
+  #resend(exchange: Exchange): void {
+    this.#operation!.recordUnread(this.#request!, exchange);
+    this.#isResent = true;
+    if (this.mayBegin()) this.send(monotonicMs());
+    else this.#context.gate.wait(this);
+  }
+
+  /** A redirect may have led to a refused target. The exchange then has its origin, and the bytes of earlier requests. */
+  #cutShort(exchange: Exchange & { readonly origin?: string }): void {
+    const operation = this.#operation!;
+    const request = this.#request!;
+    const caller = this.#clear();
+    this.#context.observer?.onResponse(operation, exchange, true);
+    if (exchange.error === "idle_close") {
+      operation.recordUnread(request, exchange);
+      return this.#owner.onUnread(caller, exchange);
+    }
+    if (exchange.bytesSent > 0) operation.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
+    this.#owner.onRefused(caller, exchange.origin ?? request.origin, exchange);
+  }
+
+  #takeBack(): void {
+    this.#isSent = false;
+    this.#call = null;
+    this.#context.protocols.counts.settle();
+  }
+
+  /** Makes this object idle, and returns the caller that it had. */
+  #clear(): Caller {
+    const caller = this.#caller!;
+    this.#request = null;
+    this.#caller = null;
+    return caller;
+  }
+}

@@ -1,0 +1,46 @@
+// What all sessions of one scenario share within a load thread.
+
+import type { Stripe } from "../../plan/schedule/stripe.ts";
+import type { Protocols } from "../../protocols/protocols.ts";
+import type { Gate } from "../base/gate.ts";
+import type { RunResources } from "../base/resources.ts";
+import type { UniqueRows } from "../data/unique-rows.ts";
+import type { Arena } from "../recording/arena.ts";
+import type { Observer } from "./observer.ts";
+import type { ReadDelays } from "./read-delays.ts";
+import type { TargetList } from "./targets.ts";
+
+export interface SessionContext {
+  readonly run: string;
+  /** This is the index of the scenario in the plan. */
+  readonly scenario: number;
+  readonly targets: TargetList;
+  readonly arena: Arena;
+  readonly protocols: Protocols;
+  readonly gate: Gate;
+  readonly observer: Observer | null;
+  /** Only a script has this, because only its code can keep the thread from reading responses. */
+  readonly readDelays?: ReadDelays;
+  /** A context without resources has no files and no secrets, and discards log lines. */
+  readonly resources?: RunResources;
+  /** This is set in a run whose scenario reads a table with `order: unique`. */
+  readonly uniqueRows?: UniqueRows | null;
+  /** Only the context of a scheduled run has its start in swarm time, and the clock that tells swarm time. */
+  readonly timing?: {
+    readonly startAtMs: number;
+    readonly clock: { nowMs(): number };
+    /** Returns the part of the load that this thread has now. */
+    stripe?(): Stripe;
+  };
+  /** Returns the index of the time series interval that contains a monotonic instant. */
+  intervalOf(monotonicMs: number): number;
+}
+
+const keys = new WeakMap<SessionContext, string>();
+
+/** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
+export function scenarioKeyOf(context: SessionContext): string {
+  // All sessions get the same string, which a map finds without comparing its characters.
+  if (!keys.has(context)) keys.set(context, `${context.run}/${context.scenario}`);
+  return keys.get(context)!;
+}

@@ -1,0 +1,37 @@
+// An observer sees everything that a session does, which is what `loadswarm debug` prints. Runs have none.
+
+import type { ErrorKind } from "../../metrics/results.ts";
+import type { Protocol } from "../../plan/types.ts";
+import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
+import type { Exchange, PreparedRequest } from "../base/driver.ts";
+
+export interface ObservedStep {
+  readonly name: string;
+  readonly protocol: Protocol;
+}
+
+/** Nothing that an observer receives is masked. The results of a step follow its request in the order of this list. */
+export interface Observer {
+  /** The headers of `request` include the cookies from the jar and signatures, but not those such as `host`. */
+  onRequest(step: ObservedStep, request: PreparedRequest): void;
+  /** With redirects or cookies, this reports each request that the driver has made for the step, including the last. */
+  onHop?(request: PreparedRequest, exchange: Exchange): void;
+  /** This is called instead of `onRequest` and `onResponse` if the request cannot or must not be sent. */
+  onUnsent(step: ObservedStep, kind: ErrorKind, reason: string): void;
+  /** The exchange has its headers, its body and its timings. It is also reported if it ended with an error. */
+  onResponse(step: ObservedStep, exchange: Exchange, isFailed: boolean): void;
+  /** `actual` is the value that was checked, or null if no complete response arrived. */
+  onCheck(name: string, passed: boolean, actual: string | null): void;
+  /** The value is null if the capture found nothing. */
+  onCapture(variable: string, value: string | null, problem?: string | null): void;
+  onThink(durationMs: number): void;
+  /** An iteration of a flow has ended as failed at this step. */
+  onFailed?(step: string, reason: string): void;
+}
+
+/** Returns the request with the headers that the driver will add from its jar and its signer. */
+export function withCredentials(request: PreparedRequest): PreparedRequest {
+  const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
+  const unsigned = cookie === null ? request : { ...request, headers: [...request.headers, "cookie", cookie] };
+  return request.signer?.sign(unsigned) ?? unsigned;
+}

@@ -1,0 +1,157 @@
+// A session is the only way for a VU to send. It checks the target and the lease, keeps the cookies and the calls in
+// flight, and records what happens.
+
+import type { ErrorKind } from "../../metrics/results.ts";
+import { CookieJar } from "../../protocols/http/cookies.ts";
+import { monotonicMs } from "../base/clock.ts";
+import type { Cookies, Exchange, PreparedRequest } from "../base/driver.ts";
+import { concealedOf } from "../recording/concealed.ts";
+import { type Caller, type CallOwner, SessionCall } from "./call.ts";
+import { type SessionContext, scenarioKeyOf } from "./context.ts";
+import type { Operation } from "./operation.ts";
+
+/** This tells why a request cannot or must not be sent. */
+export interface Unsendable {
+  readonly kind: ErrorKind;
+  readonly reason: string;
+}
+
+/**
+ * A VU runs one iteration at a time, from `begin` to `complete` or `interrupt`, and may have any number of calls in
+ * flight. The session and its calls are used again by the VU's next iteration, so that sending allocates nothing.
+ *
+ * Two outcomes are not the target's failures, and both cut the iteration short. If this agent's allow-list refuses a
+ * target of the plan, the iteration counts as dropped. If the target closed an idle connection without reading the
+ * request, the request counts as unanswered and the iteration as interrupted.
+ */
+export class Session implements CallOwner {
+  readonly context: SessionContext;
+  readonly vu: number;
+  readonly #scenarioKey: string;
+  readonly #trustsLoopback: boolean;
+  #calls: SessionCall[] = [];
+  #cookies: CookieJar | null = null;
+  #startMs = Number.NaN;
+  #excludedMs = 0;
+  /** This is the intended start of the iteration. It is NaN in the closed model, which has no schedule. */
+  #intendedMs = Number.NaN;
+  /**
+   * This is true until the iteration has sent or paused. Only the first request has a scheduled time, and each later
+   * one is due when it is sent. The executor has checked the lease for a request at the very start of the iteration.
+   */
+  #isFirstRequest = false;
+
+  /** `trustsLoopback` is for the cookie jar. */
+  constructor(context: SessionContext, vu: number, trustsLoopback = true) {
+    this.#trustsLoopback = trustsLoopback;
+    this.context = context;
+    this.vu = vu;
+    this.#scenarioKey = scenarioKeyOf(context);
+    if (context.resources !== undefined) context.arena.series.conceal(concealedOf(context.resources));
+  }
+
+  /** The jar starts empty in each iteration. A request uses it by naming it in its `cookies`. */
+  get cookies(): Cookies {
+    return (this.#cookies ??= new CookieJar(this.#trustsLoopback));
+  }
+
+  /** Counts an iteration as started. Times are monotonic, and `intendedMs` is null in the closed model. */
+  begin(intendedMs: number | null, startMs: number): void {
+    const { arena, scenario, intervalOf } = this.context;
+    this.#startMs = startMs;
+    this.#excludedMs = 0;
+    this.#intendedMs = intendedMs ?? Number.NaN;
+    this.#isFirstRequest = true;
+    this.#cookies = null;
+    arena.started(scenario, intervalOf(startMs), intendedMs === null ? null : startMs - intendedMs);
+  }
+
+  /** Leaves the time so far, such as that of a script's init code, out of the iteration's duration. Returns the time. */
+  excludeUntilNow(): number {
+    const nowMs = monotonicMs();
+    this.#excludedMs = nowMs - this.#startMs;
+    return nowMs;
+  }
+
+  /** Notes that the VU thinks for a while, so that its next request is not taken for the start of the iteration. */
+  think(durationMs: number): void {
+    this.#isFirstRequest = false;
+    this.context.observer?.onThink(durationMs);
+  }
+
+  /** Notes that the VU has waited for something other than a pause or a response, with the same effect. */
+  noteWait(): void {
+    this.#isFirstRequest = false;
+  }
+
+  /** Sends a request as soon as the lease allows it. The caller may hear of its end before this method returns. */
+  send(operation: Operation, request: PreparedRequest, caller: Caller, nowMs: number): void {
+    if (!this.context.targets.has(request.origin)) {
+      this.refuse(operation, outsideTargets(request.origin), nowMs);
+      return caller.onDone(nowMs);
+    }
+    const isFirst = this.#isFirstRequest;
+    this.#isFirstRequest = false;
+    const call = this.#idleCall();
+    call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
+    if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);
+    else this.context.gate.wait(call);
+  }
+
+  /** Counts a request that is not sent as failed, along with all of its checks. */
+  refuse(operation: Operation, { kind, reason }: Unsendable, nowMs: number): void {
+    const { observer } = this.context;
+    this.#isFirstRequest = false;
+    operation.recordUnsent(kind, reason, nowMs);
+    if (observer === null) return;
+    observer.onUnsent(operation, kind, reason);
+    for (const { name } of operation.evaluation.checks) observer.onCheck(name, false, null);
+  }
+
+  /** Counts the iteration as completed. All of its calls must have ended. */
+  complete(endMs: number): void {
+    this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
+  }
+
+  /** Ends the iteration immediately. A request in flight counts as unanswered, or as a timeout if it is overdue. */
+  interrupt(): void {
+    this.abortCalls();
+    this.context.arena.interrupted(this.context.scenario);
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
+  }
+
+  onUnread(caller: Caller, { endMs }: Exchange): void {
+    this.interrupt();
+    caller.onCutShort(endMs, false);
+  }
+
+  onRefused(caller: Caller, origin: string, refusal: Exchange): void {
+    const { arena, scenario, targets, intervalOf } = this.context;
+    this.abortCalls();
+    arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
+    this.context.protocols.endIteration(this.#scenarioKey, this.vu);
+    caller.onCutShort(monotonicMs(), true, refusal);
+  }
+
+  #idleCall(): SessionCall {
+    const calls = this.#calls;
+    for (let i = 0; i < calls.length; i++) if (calls[i]!.isIdle) return calls[i]!;
+    const call = new SessionCall(this);
+    calls.push(call);
+    return call;
+  }
+
+  /** Aborted calls are not used again, so that nothing that a driver still holds can reach a later request. */
+  abortCalls(): void {
+    const calls = this.#calls;
+    this.#calls = [];
+    for (const call of calls) call.abort();
+  }
+}
+
+/** `URL.origin` is "null" for every scheme that is not a web scheme. */
+function outsideTargets(origin: string): Unsendable {
+  const reason = origin === "null" ? "the URL is not a valid HTTP URL" : `${origin} is not a target of the plan`;
+  return { kind: "blocked", reason: `not sent: ${reason}` };
+}

@@ -1,0 +1,284 @@
+// Executes one run in one load thread, with all of its scenarios running concurrently.
+
+import { intervalMs } from "../../metrics/results.ts";
+import { durationMs } from "../../plan/schedule/duration.ts";
+import type { LateArrival } from "../../plan/schedule/late-pools.ts";
+import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
+import { poolsOf } from "../../plan/schedule/pools.ts";
+import { RangeTable } from "../../plan/schedule/range-table.ts";
+import { type Factor, factorsOf } from "../../plan/schedule/scaling.ts";
+import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import type { Executor } from "../../plan/types.ts";
+import type { Protocols } from "../../protocols/protocols.ts";
+import type { SharedClock } from "../base/clock.ts";
+import { Gate } from "../base/gate.ts";
+import { NO_INPUTS } from "../base/resources.ts";
+import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
+import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
+import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
+import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
+import { VuMeter } from "../executors/vu-meter.ts";
+import { VusLoad } from "../executors/vus.ts";
+import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
+import { Arena } from "../recording/arena.ts";
+import { SamplingArena } from "../recording/sampling-arena.ts";
+import { Targets } from "../session/targets.ts";
+import type { LateMessage, Notice, RetargetMessage, StartMessage } from "./messages.ts";
+import type { RunnerFactory, Runners } from "./runners.ts";
+import { type ThreadResources, threadResources } from "./thread-resources.ts";
+
+/** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
+const CLOSING_TICK_MS = 10;
+
+/** The dependencies that a run gets from its load thread. */
+export interface RunDeps {
+  readonly protocols: Protocols;
+  readonly worker: WorkerLoad;
+  readonly clock: SharedClock;
+  /** Schedules a turn as soon as possible. */
+  wake(): void;
+  notify(notice: Notice): void;
+  /** Tells the main thread that a run has used up the rounds that the agent has reserved. */
+  onLimited?(run: string): void;
+  /** Gives the main thread late arrivals that another owner should make up. */
+  onReleased?(message: LateMessage): void;
+  readonly runners: Runners;
+}
+
+interface Part {
+  readonly load: ScenarioLoad;
+  readonly inFlight: InFlight;
+  /** The meter is null unless the scenario has VU time. */
+  readonly meter: VuMeter | null;
+  readonly ownership: DataOptions["ownership"];
+  readonly deal: DataOptions["deal"];
+  span: Span;
+}
+
+export class RunLoad {
+  readonly #start: StartMessage;
+  #segments: readonly Segment[];
+  readonly #deps: RunDeps;
+  readonly #arena: Arena;
+  readonly #widthMs: number;
+  readonly #gate: Gate;
+  readonly #resources: ThreadResources;
+  readonly #parts: readonly Part[];
+  /** True if the lease had lapsed in the latest turn. */
+  #lapsed = false;
+
+  /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
+  constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
+    this.#start = start;
+    this.#segments = start.segments;
+    this.#deps = deps;
+    this.#arena = start.inputs?.hasSamples
+      ? new SamplingArena(start.shape, start.memory, {
+          plan: start.plan,
+          timeOf: (monotonicMs) => deps.clock.swarmOf(monotonicMs),
+          activeVus: () => this.#parts.reduce((sum, { inFlight }) => sum + inFlight.size, 0),
+          post: (batch) => deps.notify({ kind: "samples", run: start.run, batch }),
+        })
+      : new Arena(start.shape, start.memory);
+    this.#widthMs = intervalMs(durationMs(start.plan));
+    const { clock, wake } = deps;
+    const { ignoresLease, inputs = NO_INPUTS } = start;
+    const resources = (this.#resources = preloaded ?? threadResources(start.run, inputs, deps.notify, start.plan));
+    resources.setupData = inputs.setupData;
+    // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
+    this.#gate = new Gate((monotonic) => !resources.isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
+    const runnerOf = deps.runners(start.plan);
+    this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
+  }
+
+  get run(): string {
+    return this.#start.run;
+  }
+
+  /** The start of the run in swarm time. */
+  get startAtMs(): number {
+    return this.#start.startAtMs;
+  }
+
+  /** True if the run's turns are timed by the pacer thread (`precision: high`). */
+  get isPrecise(): boolean {
+    return this.#start.plan.precision === "high";
+  }
+
+  /** Starts due iterations and interrupts those past their graceful stop. Returns true if more are already due. */
+  turn(nowMs: number): boolean {
+    // The starts of a turn are divided among the scenarios, so that one that is behind does not starve the rest.
+    const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
+    const lease = this.#lease();
+    this.#lapsed = nowMs > lease.untilMs;
+    let more = false;
+    for (const { load, inFlight, meter, ownership, deal, span } of this.#parts) {
+      ownership?.followLease();
+      if (nowMs >= span.startMs && !this.#lapsed) deal?.();
+      if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
+      if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
+      if (this.#resources.isAborted && nowMs < span.endMs) continue;
+      if (load.turn(nowMs, limit, lease)) more = true;
+    }
+    if (this.#resources.isAborted) return false;
+    if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(MAX_STARTS_PER_TURN)) more = true;
+    return more;
+  }
+
+  /** Returns the swarm time at which `turn` must be called next, or Infinity if no turn is needed. */
+  nextAtMs(nowMs: number): number {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const { load, inFlight, meter, span } of this.#parts) {
+      const dueMs = load.nextAtMs(nowMs);
+      nextMs = Math.min(nextMs, this.#lapsed ? Math.max(dueMs, nowMs + LAPSED_TICK_MS) : dueMs);
+      if (nowMs < span.endMs) nextMs = Math.min(nextMs, span.endMs, meter?.nextAtMs() ?? span.endMs);
+      else if (inFlight.size > 0) nextMs = Math.min(nextMs, span.hardEndMs, nowMs + CLOSING_TICK_MS);
+    }
+    return this.#gate.waiting > 0 ? Math.min(nextMs, nowMs + LAPSED_TICK_MS) : nextMs;
+  }
+
+  /** Returns true if no iteration is in flight and none will start. */
+  isFinished(nowMs: number): boolean {
+    return this.#parts.every(({ load, inFlight }) => inFlight.size === 0 && load.isOver(nowMs));
+  }
+
+  retarget(message: RetargetMessage, nowMs: number): void {
+    const { plan, startAtMs } = this.#start;
+    const lease = this.#lease();
+    const { segments, assigned, late } = message;
+    this.#segments = segments;
+    plan.scenarios.forEach((scenario, index) => {
+      const part = this.#parts[index]!;
+      part.ownership?.retarget(segments);
+      part.meter?.retarget(message, nowMs, lease);
+      part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
+      const factors = factorsOf(scenario, message.factors);
+      const { endMs: endAtMs, hardEndMs } = part.span;
+      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs, late }, nowMs, lease);
+    });
+  }
+
+  /** Takes over late arrivals from another owner. */
+  adopt(arrivals: readonly LateArrival[], nowMs: number): void {
+    for (const { scenario, k } of arrivals) {
+      const { load } = this.#parts[scenario]!;
+      if (load instanceof ArrivalRateLoad) load.adopt(k, nowMs);
+    }
+  }
+
+  /** Interrupts all iterations in flight. */
+  interrupt(): void {
+    for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
+  }
+
+  /** Reports what is left of the log. The thread calls this before it says that the run has finished. */
+  close(): void {
+    this.#resources.flush();
+    if (this.#arena instanceof SamplingArena) this.#arena.close();
+  }
+
+  #lease(): Lease {
+    return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
+  }
+
+  #part(index: number, runnerOf: RunnerFactory): Part {
+    const { plan, run, startAtMs, endAtMs, graceMs, segments } = this.#start;
+    const { protocols, worker, clock } = this.#deps;
+    const arena = this.#arena;
+    const gate = this.#gate;
+    const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);
+    const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
+    const targets = new Targets(plan.targets);
+    const resources = this.#resources;
+    const data = this.#dataOptionsOf(index);
+    const { ownership, deal, uniqueRows } = data;
+    const context = {
+      timing: { startAtMs, clock, stripe: () => stripeAt(this.#segments, clock.nowMs()) },
+      run,
+      scenario: index,
+      targets,
+      arena,
+      protocols,
+      gate,
+      observer: null,
+      resources,
+      uniqueRows,
+      intervalOf,
+    };
+    const inFlight = new InFlight(runnerOf(context), worker);
+    const scenario = plan.scenarios[index]!;
+    const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
+    const factors = factorsOf(scenario, this.#start.factors);
+    const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, intervalAt };
+    const { pacingMs, gracefulStopMs } = scenario;
+    const onReleased = (ks: readonly number[]): void =>
+      this.#deps.onReleased?.({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
+    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased };
+    const load = loadOf(scenario.executor, options, this.#start, clock);
+    const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
+    return { load, inFlight, meter, ownership, deal, span };
+  }
+
+  #dataOptionsOf(index: number): DataOptions {
+    const { run, plan, startAtMs, segments, isFirst, thread, ranges } = this.#start;
+    const startMs = startAtMs + plan.scenarios[index]!.startTimeMs;
+    const fromMs = isFirst === true ? Number.NEGATIVE_INFINITY : this.#start.fromMs[index]!;
+    const owned = { startMs, fromMs, segments, lease: () => this.#lease() };
+    const onLimited = (): void => this.#deps.onLimited?.(run);
+    const tables = poolsOf(plan).flatMap((pool, i) =>
+      pool.scenario === index ? [new RangeTable(pool, ranges[i]!, onLimited)] : [],
+    );
+    return dataOptionsOf(plan, index, { ...owned, thread, tables }, () => this.#deps.clock.nowMs());
+  }
+
+  #meterOf(index: number, load: VusLoad): VuMeter {
+    const { plan, startAtMs } = this.#start;
+    const fromMs = Math.max(this.#arena.meteredUntilMs(index), this.#deps.clock.nowMs() - VU_START_GRACE_MS);
+    const scenario = plan.scenarios[index]!;
+    const blocked = () => load.blocked;
+    return new VuMeter(
+      { scenario, index, arena: this.#arena, startAtMs, widthMs: this.#widthMs, fromMs, blocked },
+      this.#start,
+    );
+  }
+}
+
+/** The options that all executors receive. */
+interface CommonOptions extends DataOptions {
+  readonly pacingMs: number | undefined;
+  readonly scenario: number;
+  readonly span: Span;
+  readonly factors: readonly Factor[];
+  readonly segments: readonly Segment[];
+  readonly arena: Arena;
+  readonly inFlight: InFlight;
+  readonly worker: WorkerLoad;
+  readonly gate: Gate;
+  readonly gracefulStopMs: number;
+  intervalAt(swarmMs: number): number;
+  onReleased(ks: readonly number[]): void;
+}
+
+function loadOf(executor: Executor, common: CommonOptions, start: StartMessage, clock: SharedClock): ScenarioLoad {
+  const { scenario } = common;
+  switch (executor.kind) {
+    case "constant-arrival-rate":
+    case "ramping-arrival-rate":
+      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, late: start.late, clock });
+    case "constant-vus":
+    case "ramping-vus":
+      return new VusLoad({ ...common, executor, clock });
+    case "shared-iterations":
+    case "per-vu-iterations": {
+      const assigned = start.assigned[scenario]!;
+      return new FixedIterationsLoad({
+        ...common,
+        executor,
+        assigned,
+        table: common.tables[0]!,
+        thread: start.thread,
+        clock,
+      });
+    }
+  }
+}

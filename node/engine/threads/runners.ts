@@ -1,0 +1,40 @@
+// Asks a plan's tool for the code that executes its iterations and phases.
+
+import type { Plan } from "../../plan/types.ts";
+import type { Protocols } from "../../protocols/protocols.ts";
+import { TOOLS, toolOf } from "../../tools/table.ts";
+import type { Phase } from "../base/resources.ts";
+import type { SessionContext } from "../session/context.ts";
+import type { Runner } from "../session/runner.ts";
+import type { PhaseEnd } from "./messages.ts";
+
+/** Returns the runner of the context's scenario. */
+export type RunnerFactory = (context: SessionContext) => Runner;
+export type Runners = (plan: Plan) => RunnerFactory;
+export type PhaseRunner = (
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
+  skipsThinking?: boolean,
+) => Promise<PhaseEnd>;
+
+/** What a tool provides to run its tests in load threads. */
+export interface Runtime {
+  runnersOf(plan: Plan, skipsThinking?: boolean): RunnerFactory;
+  /** Runs setup or teardown. A tool whose plans have neither needs none. */
+  readonly runPhase?: PhaseRunner;
+  /** Is called in the main thread before any load thread gets the plan, and throws if it cannot be run. */
+  check?(plan: Plan): unknown;
+  /** Is called in each load thread, so that the first iteration waits for no module. */
+  preload?(plan: Plan, protocols: Protocols): void;
+}
+
+export function runtimeOf(plan: Plan): Runtime {
+  return toolOf(plan).runtime!();
+}
+
+export function loadRunners(runsScripts: boolean): Runners {
+  // While it waits for its plan, a thread loads the first runtime that it could get, which is the most common one.
+  TOOLS.find(({ isScript = false }) => isScript === runsScripts)!.runtime!();
+  return (plan) => runtimeOf(plan).runnersOf(plan);
+}

@@ -1,0 +1,36 @@
+// Builds the context for code that sends outside the schedule of a run, and so needs no lease.
+
+import type { Plan } from "../../plan/types.ts";
+import { Protocols } from "../../protocols/protocols.ts";
+import { Gate } from "../base/gate.ts";
+import type { TargetGuard } from "../base/guard.ts";
+import type { RunResources } from "../base/resources.ts";
+import { Arena, type ArenaMemory } from "../recording/arena.ts";
+import { shapeOf } from "../recording/shape.ts";
+import type { SessionContext } from "../session/context.ts";
+import type { Observer } from "../session/observer.ts";
+import { Targets } from "../session/targets.ts";
+
+export interface StandaloneOptions {
+  readonly run: string;
+  readonly guard: TargetGuard;
+  readonly memory: ArenaMemory;
+  readonly resources: RunResources;
+  readonly scenario?: number;
+  readonly observer?: Observer;
+  /** This replaces the ordinary arena in `memory`. */
+  readonly arena?: Arena | undefined;
+}
+
+/** The caller closes the context's `protocols` when it has finished. */
+export function standaloneContext(plan: Plan, options: StandaloneOptions): SessionContext {
+  const { run, guard, memory, resources, scenario = 0, observer = null } = options;
+  const arena = options.arena ?? new Arena(shapeOf(plan), memory);
+  const gate = new Gate(
+    () => true,
+    () => {},
+  );
+  const targets = new Targets(plan.targets);
+  const protocols = new Protocols(guard);
+  return { run, scenario, targets, arena, protocols, gate, observer, resources, intervalOf: () => 0 };
+}

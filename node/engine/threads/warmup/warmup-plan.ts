@@ -1,0 +1,125 @@
+// Decides which runs need a warm-up and derives the warm-up plan: the same flows, slower, shorter and sent to a stub
+// server.
+
+import { curveOf } from "../../../plan/schedule/curve.ts";
+import { estimateOf, mapRequests, requestsIn } from "../../../plan/steps.ts";
+import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario } from "../../../plan/types.ts";
+import { rowOf, type Stub } from "../../../protocols/table.ts";
+
+/**
+ * The warm-up has two passes. In the first, V8 specializes the code for one run's objects; the second makes it general.
+ */
+export const PASSES = 2;
+/**
+ * The duration of one pass. A shorter pass leaves code uncompiled: with 150 ms, a thread that shares one core with the
+ * compiler drops about 1,000 arrivals when it starts at 20,000 per second. A longer one delays runs on a single agent.
+ */
+export const PASS_MS = 250;
+/** The pause between the warm-up and the run, in which connections close and pending compilation finishes. */
+export const SETTLE_MS = 200;
+/** The warm-up starts this long before its run. */
+export const WARMUP_LEAD_MS = PASSES * PASS_MS + SETTLE_MS;
+
+/**
+ * A worker that starts a run below this many requests per second needs no warm-up, because unoptimized code keeps up.
+ */
+const MIN_PER_SECOND = 2_000;
+/**
+ * A warm-up pass ramps from a fifth of its peak rate to at most this many requests per second. A thread that also
+ * serves its own requests cannot do much more with unoptimized code, and would leave the compiler no CPU time.
+ */
+const MAX_PER_SECOND = 10_000;
+const INITIAL_FRACTION = 0.2;
+/** A scenario's initial rate is measured over this period from its start. */
+const BEGINNING_MS = 1000;
+
+const NO_REQUEST = { kind: "think", minMs: 0, maxMs: 0 } as const;
+
+/**
+ * Returns true if a worker with this share (0 to 1) of a run should warm up. Closed-model scenarios do not count,
+ * because they drop nothing while their code is slow.
+ */
+export function needsWarmup(plan: Plan, share: number): boolean {
+  return share * initialRequestRate(plan) >= MIN_PER_SECOND;
+}
+
+/** Returns how long before its start a run must reach the workers, if that many workers share it evenly. */
+export function warmupLeadMs(plan: Plan, workers: number): number {
+  return needsWarmup(plan, 1 / workers) ? WARMUP_LEAD_MS : 0;
+}
+
+/** Returns the plan for one warm-up pass, which the worker runs with the same share as the real run. */
+export function warmupOf(plan: Plan, share: number, origin: string): Plan {
+  const slower = Math.min(1, MAX_PER_SECOND / (share * initialRequestRate(plan)));
+  const scenarios = plan.scenarios.flatMap((scenario): Scenario[] => {
+    const perSecond = slower * initialIterationRate(scenario);
+    if (perSecond === 0) return [];
+    const { name, flow, vuSetup, http } = scenario;
+    const stages = [{ durationMs: PASS_MS, targetPerSecond: perSecond }];
+    const curve = { startPerSecond: INITIAL_FRACTION * perSecond, stages };
+    const { connections } = scenario.executor as ArrivalRateExecutor;
+    const executor: ArrivalRateExecutor = {
+      kind: "ramping-arrival-rate",
+      curve,
+      maxVUs: null,
+      ...(connections === undefined ? {} : { connections }),
+    };
+    // Think steps are left out, and so are scenarios that have no step that the stub server can handle.
+    if (!requestsIn(flow).some(canWarmUp)) return [];
+    const toStub = (step: RequestStep): RequestStep => toWarmupStep(step, { origin, targets: plan.targets });
+    const rest = {
+      ...(http === undefined ? {} : { http: toWarmupSettings(http) }),
+      ...(vuSetup === undefined ? {} : { vuSetup: mapRequests(vuSetup, toStub) }),
+    };
+    return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: mapRequests(flow, toStub), ...rest }];
+  });
+  // A proxy or a mapped host would take the requests of the warm-up away from the stub server. Setup stays
+  // because it declares variables, but a load thread never runs it.
+  const { proxy: _proxy, hosts: _hosts, tls: _tls, ...own } = plan;
+  const data = Object.fromEntries(
+    Object.entries(plan.data).map(([name, table]) => [name, table.order === "unique" ? repeating(table) : table]),
+  );
+  // Messages go to the same port as requests, under the scheme of their own protocol.
+  return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, data, thresholds: [] };
+}
+
+/** The warm-up must not take the unique rows of the run, or end because there are none left. */
+function repeating({ order: _order, ...table }: Plan["data"][string]): Plan["data"][string] {
+  return table;
+}
+
+/** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
+function initialRequestRate({ scenarios }: Plan): number {
+  const requests = (one: Scenario) =>
+    initialIterationRate(one) *
+    estimateOf(mapRequests(one.flow, (step) => (canWarmUp(step) ? step : NO_REQUEST))).requests;
+  return scenarios.reduce((sum, one) => sum + requests(one), 0);
+}
+
+function canWarmUp(step: RequestStep): boolean {
+  return rowOf(step.protocol).warmUp !== null;
+}
+
+/** A step that the stub server cannot serve becomes a plain GET, so that its captures remain defined for later steps. */
+function toWarmupStep(step: RequestStep, stub: Stub): RequestStep {
+  const { kind, name, timeoutMs, checks, captures } = step;
+  const get = { protocol: "http", method: "GET", url: "/", headers: {}, body: null } as const;
+  return rowOf(step.protocol).warmUp?.(step, stub) ?? { kind, name, timeoutMs, checks, captures, ...get };
+}
+
+function initialIterationRate({ executor }: Scenario): number {
+  if (executor.kind !== "constant-arrival-rate" && executor.kind !== "ramping-arrival-rate") return 0;
+  return curveOf(executor).firstAtOrAfter(BEGINNING_MS) / (BEGINNING_MS / 1000);
+}
+
+/**
+ * Removes `version` and `client`: the stub server does not support HTTP/2, and undici would be another client to load.
+ */
+function toWarmupSettings({
+  version: _version,
+  client: _client,
+  localAddresses: _addresses,
+  ...http
+}: HttpSettings): HttpSettings {
+  return http;
+}

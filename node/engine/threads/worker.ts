@@ -1,0 +1,179 @@
+// A load thread sleeps until iterations are due, starts them, and records their results in the run's arena.
+
+import { once } from "node:events";
+import { flushCompileCache } from "node:module";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { Protocols } from "../../protocols/protocols.ts";
+import { SharedClock } from "../base/clock.ts";
+import { TargetGuard } from "../base/guard.ts";
+import { OpenCount } from "../base/open-count.ts";
+import { NO_INPUTS } from "../base/resources.ts";
+import { loadDataModules } from "../executors/data-options.ts";
+import { allocateArena } from "../recording/arena.ts";
+import { shapeOf } from "../recording/shape.ts";
+import { Alarm } from "./alarm.ts";
+import { collectGarbage } from "./garbage.ts";
+import type {
+  FromWorker,
+  LateMessage,
+  Notice,
+  PreloadMessage,
+  StartMessage,
+  ToWorker,
+  WorkerSettings,
+} from "./messages.ts";
+import { RunLoad } from "./run.ts";
+import { loadRunners, runtimeOf } from "./runners.ts";
+import { watchSaturation } from "./saturation.ts";
+import { standaloneContext } from "./standalone-context.ts";
+import { type ThreadResources, threadResources } from "./thread-resources.ts";
+import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
+
+/** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */
+const TICK_MS = 1;
+/** When an alarm is set, the timer waits this much longer and serves only as a fallback for a missed alarm. */
+const ALARM_GRACE_MS = 2;
+/** A single sleep is capped at this value, so that a start far in the future cannot overflow the timer. */
+const MAX_SLEEP_MS = 60_000;
+
+/** The files of finished runs are freed after the thread has had no run for this long. */
+const COLLECT_AFTER_MS = 500;
+
+const port = parentPort!;
+// A script is never run for a warm-up, so its threads save the time to load that code. A spare thread runs no scripts.
+const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
+const runners = loadRunners(runsScripts);
+const [warmups] = await Promise.all([
+  runsScripts ? null : import("./warmup/warmup-run.ts"),
+  runsScripts ? null : warmUpClient(),
+]);
+const settings: WorkerSettings = settingsPort === undefined ? workerData : (await once(settingsPort, "message"))[0];
+const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } = settings;
+const clock = new SharedClock(clockBaseMs, memory);
+const now = () => clock.nowMs();
+
+const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
+
+const pulses = new Int32Array(pulse);
+setInterval(() => pulses[0]!++, PULSE_MS).unref();
+
+const notify = (notice: Notice): void => port.postMessage(notice);
+const onReleased = (message: LateMessage): void => port.postMessage(message satisfies FromWorker);
+const onLimited = (run: string): void => port.postMessage({ kind: "limited", run } satisfies FromWorker);
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, onLimited, onReleased, runners };
+watchSaturation(deps.worker);
+const runs = new Map<string, RunLoad>();
+const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
+const alarm = new Alarm(alarms, index, loop);
+/** A sandbox serves one run, so a thread loads at most one script. */
+let preloaded: ThreadResources | undefined;
+let timer: NodeJS.Timeout | null = null;
+let immediate: NodeJS.Immediate | null = null;
+let holdsFiles = false;
+
+function loop(): void {
+  if (timer !== null) clearTimeout(timer);
+  if (immediate !== null) clearImmediate(immediate);
+  timer = null;
+  immediate = null;
+  warmup?.checkDeadline(now());
+  let more = false;
+  let nextMs = Number.POSITIVE_INFINITY;
+  let preciseMs = Number.POSITIVE_INFINITY;
+  for (const run of runs.values()) {
+    const atMs = now();
+    if (run.turn(atMs)) more = true;
+    if (run.isFinished(atMs)) {
+      finish(run);
+      continue;
+    }
+    const dueMs = run.nextAtMs(atMs);
+    if (run.isPrecise) preciseMs = Math.min(preciseMs, dueMs);
+    nextMs = Math.min(nextMs, run.isPrecise ? dueMs + ALARM_GRACE_MS : dueMs);
+  }
+  // setImmediate lets sockets be read between two batches. A timer would add delay, and a microtask would starve I/O.
+  if (more) return wake();
+  if (nextMs < Number.POSITIVE_INFINITY) timer = setTimeout(loop, sleepMs(nextMs - now()));
+  if (preciseMs < Number.POSITIVE_INFINITY) alarm.set(clock.monotonicOf(preciseMs));
+}
+
+function wake(): void {
+  immediate ??= setImmediate(loop);
+}
+
+function sleepMs(untilDueMs: number): number {
+  return Math.min(MAX_SLEEP_MS, Math.max(TICK_MS, Math.floor(untilDueMs)));
+}
+
+function finish(run: RunLoad): void {
+  if (run.run === warmups?.WARMUP) return warmup!.endPass();
+  runs.delete(run.run);
+  run.close();
+  protocols.end(run.run);
+  if (runs.size === 0) protocols.close();
+  if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
+  port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
+  // A member of a swarm preloads no flows, so it caches their code now, when that delays nothing.
+  if (runs.size === 0) flushCompileCache();
+}
+
+/** Tells the watchdog to be patient, because libraries and init code can take seconds on a busy machine. */
+function whileLoading(load: () => void): void {
+  pulses[IS_LOADING] = 1;
+  load();
+  pulses[0]!++;
+  pulses[IS_LOADING] = 0;
+}
+
+/** Making a runner loads the script. The runners of the run then find it under the same resources. */
+function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
+  const resources = threadResources(run, inputs, notify, plan);
+  const memory = allocateArena(shapeOf(plan));
+  runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  preloaded = resources;
+}
+
+async function preload(message: PreloadMessage): Promise<void> {
+  const { plan } = message;
+  loadDataModules(plan);
+  if (runsScripts) {
+    whileLoading(() => loadScript(message));
+    // A slow first request would make arrivals late, whereas VUs simply wait for it.
+    if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
+  } else {
+    whileLoading(() => runtimeOf(plan).preload?.(plan, protocols));
+  }
+  // Threads are terminated rather than exiting, so what was loaded would otherwise never be cached.
+  flushCompileCache();
+  port.postMessage({ kind: "preloaded" } satisfies FromWorker);
+}
+
+async function warmUpClient(): Promise<void> {
+  await (await import("./warmup/first-requests.ts")).warmUp();
+}
+
+function freeFiles(): void {
+  if (runs.size > 0 || !holdsFiles) return;
+  holdsFiles = false;
+  collectGarbage();
+}
+
+function start(message: StartMessage): void {
+  // A script's threads end with their sandbox.
+  holdsFiles ||= !runsScripts && message.plan.files !== undefined;
+  whileLoading(() => {
+    // A thread that replaces another has not loaded the script yet.
+    if (runsScripts && preloaded === undefined) loadScript({ ...message, inputs: message.inputs ?? NO_INPUTS });
+    runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
+  });
+  warmup?.prepare(message);
+}
+
+port.on("message", (message: ToWorker) => {
+  if (message.kind === "start") start(message);
+  else if (message.kind === "preload") void preload(message);
+  else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
+  else if (message.kind === "late") runs.get(message.run)?.adopt(message.arrivals, now());
+  loop();
+});
+port.postMessage({ kind: "ready" } satisfies FromWorker);

@@ -1,0 +1,74 @@
+// Posts exports to an OTLP/HTTP collector, with the retries of the specification.
+// https://opentelemetry.io/docs/specs/otel/protocol/exporter/
+
+import { STATUS_CODES } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { gzip } from "node:zlib";
+import { Pool } from "undici";
+import { backoffMs, retryAfterMs } from "../../metrics/backoff.ts";
+import { CollectorSettings, type Environment, MAX_RESPONSE_BYTES } from "./collector-settings.ts";
+
+const RETRYABLE = [429, 502, 503, 504];
+
+export class Collector {
+  readonly warnings: readonly string[];
+  readonly #pool: Pool;
+  readonly #timeoutMs: number;
+  /** Exports go to the first of these paths. */
+  readonly #paths: string[];
+  readonly #headers: Record<string, string>;
+
+  /** `otherPath` is tried if the collector does not know the path of `url`. */
+  constructor(url: string, userAgent: string, env: Environment, verifies = true, otherPath?: string) {
+    const { warnings, tls, headers, isCompressed, timeoutMs } = new CollectorSettings(userAgent, env, verifies);
+    const { origin, pathname, search } = new URL(url);
+    this.warnings = warnings;
+    this.#pool = new Pool(origin, { allowH2: false, connect: tls, maxResponseSize: MAX_RESPONSE_BYTES });
+    this.#timeoutMs = timeoutMs;
+    this.#paths = [pathname, ...(otherPath === undefined ? [] : [otherPath])].map((path) => path + search);
+    this.#headers = {
+      ...headers,
+      "content-type": "application/x-protobuf",
+      ...(isCompressed ? { "content-encoding": "gzip" } : {}),
+    };
+  }
+
+  /** Resolves to the body of the collector's successful response, and rejects with the reason of the last failure. */
+  async post(message: Uint8Array): Promise<Uint8Array> {
+    const untilMs = performance.now() + this.#timeoutMs;
+    const signal = AbortSignal.timeout(this.#timeoutMs);
+    const body = this.#headers["content-encoding"] === "gzip" ? await promisify(gzip)(message) : message;
+    for (let attempt = 0; ; attempt++) {
+      let status: number | null = null;
+      let notBeforeMs: number | null = null;
+      try {
+        const response = await this.#pool.request({
+          path: this.#paths[0]!,
+          method: "POST",
+          headers: this.#headers,
+          body,
+          signal,
+        });
+        status = response.statusCode;
+        notBeforeMs = retryAfterMs(String(response.headers["retry-after"]), Date.now());
+        if (status >= 200 && status < 300) return await response.body.bytes();
+        await response.body.dump();
+        if (status === 404 || status === 405) {
+          this.#paths.reverse();
+          if (attempt < this.#paths.length - 1) continue;
+        }
+        throw new Error(`${status} ${STATUS_CODES[status] ?? ""}`);
+      } catch (error) {
+        const waitMs = backoffMs(attempt, Math.random(), notBeforeMs);
+        const isFinal = (status !== null && !RETRYABLE.includes(status)) || this.#pool.destroyed;
+        if (isFinal || performance.now() + waitMs >= untilMs) throw error;
+        await sleep(waitMs, null, { ref: false });
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#pool.destroy();
+  }
+}

@@ -1,0 +1,85 @@
+// Encodes readings as an OTLP request, and decodes the response. Names, units, labels and counts stay the same as in the
+// other exports.
+
+import { readFileSync } from "node:fs";
+import protobuf from "protobufjs";
+import type { Meter } from "../../metrics/catalogue/meters.ts";
+import { labelsOf, type Reading } from "../../metrics/catalogue/reading.ts";
+import { exponentialHistogram } from "../../metrics/histograms/exponential.ts";
+import type { SketchData } from "../../metrics/sketch.ts";
+
+const root = protobuf
+  .parse(readFileSync(new URL("../../../proto/otlp.proto", import.meta.url), "utf8"))
+  .root.resolveAll();
+const REQUEST = root.lookupType("Request");
+const RESPONSE = root.lookupType("Response");
+export const CUMULATIVE = 2;
+
+/**
+ * OpenTelemetry requires UCUM units. Metrics without a unit get "" rather than "1", because Prometheus appends `_ratio`
+ * to the name of a gauge with the unit 1.
+ */
+const UNITS: Readonly<Record<Meter["unit"], string>> = { "": "", seconds: "s", bytes: "By", ratio: "1" };
+
+type Pairs = readonly (readonly [name: string, value: string])[];
+
+export interface PartialSuccess {
+  /** The number is 0 if the collector accepted everything and only sent a warning. */
+  readonly rejectedPoints: number;
+  readonly reason: string;
+}
+
+/** `atMs` is the time of reading in milliseconds since the Unix epoch. */
+export function encodeRequest(resource: Pairs, readings: readonly Reading[], atMs: number): Uint8Array {
+  const byName = Map.groupBy(readings, ({ meter }) => meter.name);
+  const metrics = [...byName.values()].map((same) => metricOf(same[0]!.meter, same, atMs));
+  return encodeMetrics(resource, "loadswarm", metrics);
+}
+
+export function encodeMetrics(resource: Pairs, scope: string, metrics: readonly object[]): Uint8Array {
+  const scopeMetrics = [{ scope: { name: scope }, metrics }];
+  return REQUEST.encode({
+    resourceMetrics: [{ resource: { attributes: attributesOf(resource) }, scopeMetrics }],
+  }).finish();
+}
+
+/** Returns null for a full success. The status has already said so if the body is not protobuf. */
+export function partialSuccessOf(body: Uint8Array): PartialSuccess | null {
+  try {
+    const { partialSuccess = {} } = RESPONSE.toObject(RESPONSE.decode(body), { longs: Number });
+    const { rejectedDataPoints: rejectedPoints = 0, errorMessage: reason = "" } = partialSuccess;
+    return rejectedPoints > 0 || reason !== "" ? { rejectedPoints, reason } : null;
+  } catch {
+    return null;
+  }
+}
+
+function metricOf({ name, help, unit, type, isCustom }: Meter, readings: readonly Reading[], atMs: number): object {
+  const valueOf = ({ value }: Reading): object => {
+    if (typeof value === "number") return { asDouble: value };
+    const { offset, counts, ...rest } = exponentialHistogram(value as SketchData, isCustom);
+    return { ...rest, positive: { offset, counts } };
+  };
+  const dataPoints = readings.map((reading) => ({
+    attributes: attributesOf(labelsOf(reading)),
+    // The start time is clamped because the clock may have stepped back since the series started.
+    startTimeUnixNano: nanosecondsOf(Math.min(reading.startMs, atMs)),
+    timeUnixNano: nanosecondsOf(atMs),
+    ...valueOf(reading),
+  }));
+  const base = { name, description: help, unit: UNITS[unit] };
+  if (type === "gauge") return { ...base, gauge: { dataPoints } };
+  if (type === "counter")
+    return { ...base, sum: { dataPoints, aggregationTemporality: CUMULATIVE, isMonotonic: true } };
+  return { ...base, exponentialHistogram: { dataPoints, aggregationTemporality: CUMULATIVE } };
+}
+
+export function attributesOf(pairs: Pairs): object[] {
+  return pairs.map(([key, stringValue]) => ({ key, value: { stringValue } }));
+}
+
+/** Nanoseconds since the epoch do not fit a double, so protobufjs gets their two halves. */
+export function nanosecondsOf(ms: number): { low: number; high: number } {
+  const nanoseconds = BigInt(Math.round(ms * 1000)) * 1000n;
+  return { low: Number(nanoseconds & 0xffffffffn), high: Number(nanoseconds >> 32n) };
+}

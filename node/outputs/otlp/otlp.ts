@@ -1,0 +1,149 @@
+// Exports metrics by OTLP over HTTP: it reads the meters every few seconds and posts them to the collector.
+// There is no queue, because counts are cumulative and a failed export loses only time resolution.
+
+import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
+import { HEALTH_METERS as M } from "../../metrics/catalogue/meters.ts";
+import type { Reading } from "../../metrics/catalogue/reading.ts";
+import { untilPush } from "../../metrics/push-schedule.ts";
+import { Collector } from "./collector.ts";
+import { type PartialSuccess, encodeRequest, partialSuccessOf } from "./messages.ts";
+
+export interface OtlpOptions {
+  /**
+   * The collector's metrics URL, including the path. The OTEL_EXPORTER_OTLP_* variables set headers, certificates and
+   * compression.
+   */
+  readonly url: string;
+  /** This path is tried if the collector does not know that of the URL. */
+  readonly givenPath?: string;
+  readonly intervalMs: number;
+  /**
+   * The OpenTelemetry resource attributes, of which empty ones are omitted. The instance id also determines when in
+   * each interval this agent exports.
+   */
+  readonly resource: Readonly<Record<string, string>>;
+  collect(): Reading[];
+  /** Returns the current time in milliseconds since the Unix epoch. */
+  now(): number;
+  onEvent(event: OtlpEvent): void;
+  /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
+  onError(error: unknown): void;
+}
+
+export type OtlpEvent =
+  | { readonly kind: "failing"; readonly reason: string }
+  | { readonly kind: "ignored"; readonly reason: string }
+  | { readonly kind: "recovered" }
+  | ({ readonly kind: "partial" } & PartialSuccess);
+
+/** An agent that is leaving waits at most this long for the collector. */
+const DRAIN_MS = 3000;
+/** If this many exports are pending, the next one fails immediately instead of accumulating in memory. */
+const MAX_CONCURRENT_EXPORTS = 2;
+/** A partial success usually repeats with every export, so it is reported at most once in this interval. */
+const PARTIAL_INTERVAL_MS = 60_000;
+const REASON_LENGTH = 300;
+
+export class OtlpExport {
+  readonly #options: OtlpOptions;
+  readonly #collector: Collector;
+  readonly #resource: [string, string][];
+  readonly #cardinality = new Cardinality();
+  readonly #startMs: number;
+  readonly #counts = { taken: 0, failed: 0 };
+  #pending = 0;
+  #isFailing = false;
+  #lastPartial = { atMs: Number.NEGATIVE_INFINITY, hasRejected: false };
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(options: OtlpOptions) {
+    this.#options = options;
+    this.#startMs = options.now();
+    this.#collector = new Collector(
+      options.url,
+      `loadswarm/${options.resource["service.version"] ?? 0}`,
+      process.env,
+      true,
+      options.givenPath,
+    );
+    for (const reason of this.#collector.warnings) options.onEvent({ kind: "ignored", reason });
+    this.#resource = Object.entries(options.resource).filter(([, value]) => value !== "");
+    this.#schedule();
+  }
+
+  /** Returns the exporter's own metrics. */
+  readings(): Reading[] {
+    return (["taken", "failed"] as const).map((result) => {
+      return { meter: M.otlpExports, labels: [result], value: this.#counts[result], startMs: this.#startMs };
+    });
+  }
+
+  /** Exports the final values, waits briefly for the collector, and returns whether it accepted them. */
+  async leave(): Promise<boolean> {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
+    const isAccepted = await Promise.race([this.#export(), late]);
+    if (isAccepted === null) this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
+    if (isAccepted === null) void this.#collector.close();
+    return isAccepted === true;
+  }
+
+  async #export(): Promise<boolean> {
+    const { collect, now, onError } = this.#options;
+    let message: Uint8Array;
+    try {
+      message = encodeRequest(
+        this.#resource,
+        this.#cardinality.admit(collect(), () => 1),
+        now(),
+      );
+    } catch (error) {
+      onError(error);
+      return false;
+    }
+    try {
+      if (++this.#pending > MAX_CONCURRENT_EXPORTS)
+        throw new Error("the collector has not responded to earlier exports yet");
+      const response = await this.#collector.post(message);
+      this.#ended(null);
+      this.#reportPartial(partialSuccessOf(response));
+      return true;
+    } catch (error) {
+      const { message: reason, code } = error as NodeJS.ErrnoException;
+      // `leave` has already counted the export that it gave up.
+      if (code !== "UND_ERR_DESTROYED") this.#ended(reason || String(code));
+      return false;
+    } finally {
+      this.#pending--;
+    }
+  }
+
+  #reportPartial(partial: PartialSuccess | null): void {
+    if (partial === null) return;
+    const [atMs, hasRejected] = [this.#options.now(), partial.rejectedPoints > 0];
+    // A mere warning from the collector must not hide the first loss after it.
+    const isWorse = hasRejected && !this.#lastPartial.hasRejected;
+    if (!isWorse && atMs - this.#lastPartial.atMs < PARTIAL_INTERVAL_MS) return;
+    this.#lastPartial = { atMs, hasRejected };
+    this.#options.onEvent({ kind: "partial", ...partial, reason: partial.reason.slice(0, REASON_LENGTH) });
+  }
+
+  #ended(reason: string | null): void {
+    const hasFailed = reason !== null;
+    this.#counts[hasFailed ? "failed" : "taken"]++;
+    if (hasFailed === this.#isFailing) return;
+    this.#isFailing = hasFailed;
+    this.#options.onEvent(
+      hasFailed ? { kind: "failing", reason: reason.slice(0, REASON_LENGTH) } : { kind: "recovered" },
+    );
+  }
+
+  #schedule(): void {
+    const { intervalMs, resource } = this.#options;
+    const waitMs = untilPush(Date.now(), intervalMs, resource["service.instance.id"] ?? "");
+    this.#timer = setTimeout(() => {
+      void this.#export();
+      this.#schedule();
+    }, waitMs).unref();
+  }
+}

@@ -1,0 +1,147 @@
+// Runs an agent's remote write export. It reads the meters every few seconds and passes them to the sender, and it
+// marks all series as stale when the agent leaves.
+
+import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
+import { HEALTH_METERS as M } from "../../metrics/catalogue/meters.ts";
+import { type Reading, without } from "../../metrics/catalogue/reading.ts";
+import { untilPush } from "../../metrics/push-schedule.ts";
+import { createHttpPost, type HttpPost } from "./http-post.ts";
+import type { Protocol } from "./receiver-response.ts";
+import type { ReceiverSettings } from "./receiver-settings.ts";
+import { type Push, QUEUE } from "./send-queue.ts";
+import { RemoteWriteSender, type SenderEvent } from "./sender.ts";
+import { type HistogramMode, SeriesTable, seriesOf } from "./series-table.ts";
+
+export interface RemoteWriteOptions {
+  readonly receiver: ReceiverSettings;
+  readonly protocol: Protocol | "auto";
+  readonly histograms: HistogramMode;
+  readonly intervalMs: number;
+  /** A push that the receiver has not accepted is kept for at most this long. */
+  readonly maxAgeMs: number;
+  /**
+   * The values of COMMON_LABELS. The second one, the instance, also determines when in each interval this agent pushes.
+   */
+  readonly common: readonly string[];
+  collect(): Reading[];
+  /** Returns the time for sample timestamps, in milliseconds since the Unix epoch. */
+  now(): number;
+  onEvent(event: SenderEvent): void;
+  /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
+  onError(error: unknown): void;
+  /** Takes the pushes that are still queued when the agent leaves, and resolves to those that nobody has adopted. */
+  readonly handOver?: ((pushes: readonly Push[]) => Promise<readonly Push[]>) | undefined;
+}
+
+/** An agent that is leaving waits at most this long for the receiver. */
+const DRAIN_MS = 3000;
+
+export class RemoteWrite {
+  readonly #options: RemoteWriteOptions;
+  readonly #http: HttpPost;
+  readonly #sender: RemoteWriteSender;
+  #histograms: HistogramMode;
+  readonly #table: SeriesTable;
+  readonly #cardinality = new Cardinality();
+  readonly #startMs: number;
+  #timer: NodeJS.Timeout | null = null;
+  #pushes = 0;
+  #isLeaving = false;
+
+  constructor(options: RemoteWriteOptions) {
+    const { receiver, protocol, histograms, now, maxAgeMs } = options;
+    this.#options = options;
+    this.#startMs = now();
+    this.#http = createHttpPost(receiver);
+    this.#sender = new RemoteWriteSender({
+      post: this.#http.post,
+      protocol,
+      onEvent: (event) => this.#onSenderEvent(event),
+      now,
+      queue: { ...QUEUE, maxAgeMs },
+    });
+    this.#histograms = histograms;
+    this.#table = new SeriesTable(options.common, histograms, this.#startMs);
+    this.#schedule();
+  }
+
+  /** Returns the exporter's own metrics. */
+  readings(): Reading[] {
+    const counts = this.#sender.counts();
+    const reading = (meter: Reading["meter"], labels: readonly string[], value: number): Reading => {
+      return { meter, labels, value, startMs: this.#startMs };
+    };
+    return [
+      reading(M.remoteWritePushes, [], this.#pushes),
+      ...(["sent", "rejected", "expired"] as const).map((result) =>
+        reading(M.remoteWriteSamples, [result], counts[result]),
+      ),
+      ...[...counts.requests].map(([code, count]) => reading(M.remoteWriteRequests, [code], count)),
+      reading(M.remoteWriteQueue, [], counts.queued),
+      reading(M.remoteWriteRefused, [], this.#cardinality.refused),
+      ...(counts.highestSentMs === 0 ? [] : [reading(M.remoteWriteHighest, [], counts.highestSentMs / 1000)]),
+    ];
+  }
+
+  /** Queues the pushes of an agent that has left. Returns false if this agent is leaving too. */
+  adopt(pushes: readonly Push[]): boolean {
+    if (!this.#isLeaving) this.#sender.adopt(pushes);
+    return !this.#isLeaving;
+  }
+
+  /** Pushes the final values and a stale marker for every series, and waits briefly for the receiver to accept them. */
+  async leave(): Promise<void> {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#push();
+    const histograms = this.#histograms;
+    this.#isLeaving = true;
+    const enqueueLast = (): void => {
+      // In a short run the last push is also the first, so the receiver may only now have refused native histograms.
+      if (this.#histograms !== histograms) this.#push();
+      this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
+    };
+    await this.#sender.drain(DRAIN_MS, enqueueLast, this.#options.handOver);
+    this.#sender.reportSuppressed();
+    await this.#http.close();
+  }
+
+  /** Forwards a sender event, and switches to classic histograms if the receiver has native ones disabled. */
+  #onSenderEvent(event: SenderEvent): void {
+    if (event.kind === "histogramsOff") {
+      this.#histograms = "classic";
+      this.#table.useClassic();
+    }
+    this.#options.onEvent(event);
+  }
+
+  #push(): void {
+    this.#guarded(() => {
+      const { collect, now } = this.#options;
+      const histograms = this.#histograms;
+      this.#pushes++;
+      const all = collect();
+      // A classic histogram takes 14 series, so there is one per scenario instead of one per request.
+      const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
+      const admitted = this.#cardinality.admit(readings, (reading) => seriesOf(reading, histograms));
+      this.#sender.enqueue(this.#table.step(admitted, now()));
+    });
+  }
+
+  #guarded(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#options.onError(error);
+    }
+  }
+
+  /** Schedules the next push at this agent's fixed offset within the interval. */
+  #schedule(): void {
+    const { intervalMs, common } = this.#options;
+    const waitMs = untilPush(Date.now(), intervalMs, common[1] ?? "");
+    this.#timer = setTimeout(() => {
+      this.#push();
+      this.#schedule();
+    }, waitMs).unref();
+  }
+}

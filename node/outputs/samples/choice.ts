@@ -1,0 +1,119 @@
+// Reads k6's `--out`, and translates the K6_PROMETHEUS_RW_ variables into our remote write options.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { warn } from "../../cli/warnings.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { truthOf } from "../../common/truth.ts";
+import { readDuration } from "../../plan/syntax/units.ts";
+import { K6_SIGV4_VARIABLES } from "../remote-write/receiver-settings.ts";
+
+/** The keys are the names of our options. A key is absent if no variable sets it. */
+export interface RemoteWriteValues {
+  "remote-write-url"?: string;
+  "remote-write-interval"?: number;
+  "remote-write-auth"?: string;
+  "remote-write-user"?: string;
+  "remote-write-password-file"?: string;
+  "remote-write-token-file"?: string;
+  "remote-write-header"?: readonly string[];
+  "remote-write-cert"?: string;
+  "remote-write-key"?: string;
+  "remote-write-insecure"?: boolean;
+  "remote-write-histograms"?: string;
+  "remote-write-trend-stats"?: string;
+}
+
+const PREFIX = "K6_PROMETHEUS_RW_";
+export const REMOTE_WRITE = "experimental-prometheus-rw";
+const OUTPUTS = ["json", "csv", "influxdb", REMOTE_WRITE, "opentelemetry"] as const;
+/** k6 pushes here by default. */
+const DEFAULT_URL = "http://localhost:9090/api/v1/write";
+
+const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> = {
+  SERVER_URL: (url) => ({ "remote-write-url": url }),
+  PUSH_INTERVAL: (text) => ({ "remote-write-interval": intervalMsOf(text) }),
+  USERNAME: (user) => ({ "remote-write-user": user }),
+  PASSWORD: (password) => ({ "remote-write-password-file": privateFile(password) }),
+  BEARER_TOKEN: (token) => ({ "remote-write-token-file": privateFile(token) }),
+  CLIENT_CERTIFICATE: (file) => ({ "remote-write-cert": file }),
+  CLIENT_CERTIFICATE_KEY: (file) => ({ "remote-write-key": file }),
+  INSECURE_SKIP_TLS_VERIFY: (text) => ({ "remote-write-insecure": truthOf(text) === true }),
+  TREND_AS_NATIVE_HISTOGRAM: (text) => ({ "remote-write-histograms": truthOf(text) ? "native" : "classic" }),
+  HTTP_HEADERS: (text) => ({ "remote-write-header": text.split(",").map((pair) => pair.replace(":", "=")) }),
+  TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
+  // Our own series are always marked as stale when they end, and the output of k6's series reads this itself.
+  STALE_MARKERS: () => ({}),
+};
+
+export interface NamedOutput {
+  readonly name: (typeof OUTPUTS)[number];
+  /** This is the text after the first `=`, or empty. */
+  readonly argument: string;
+}
+
+/** Returns the outputs of `--out`, or else of K6_OUT. @throws LoadswarmError USAGE for an unknown one */
+export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[] {
+  const given = out.length > 0 ? out : (env["K6_OUT"] ?? "").split(",").filter((name) => name !== "");
+  return [...new Set(given)].map((text) => {
+    const [written = "", ...rest] = text.split("=");
+    const name = OUTPUTS.find((each) => each === written.replace(/^experimental-(?=opentelemetry$)/, ""));
+    if (name !== undefined) return { name, argument: rest.join("=") };
+    throw new LoadswarmError("USAGE", `the output ${written} is not available`, `Use one of ${OUTPUTS.join(", ")}.`);
+  });
+}
+
+/**
+ * Returns the values that make local agents push, to put over those of the command. It is empty unless an output asks for that.
+ * @throws LoadswarmError USAGE for an unknown output, CONFIG_INVALID for a bad variable
+ */
+export function remoteWriteOf(
+  out: readonly string[],
+  io: Pick<Io, "env" | "stderr">,
+  hasK6Names = false,
+): RemoteWriteValues {
+  return outputsOf(out, io.env).some(({ name }) => name === REMOTE_WRITE) ? remoteWriteVariables(io, hasK6Names) : {};
+}
+
+/** @throws LoadswarmError CONFIG_INVALID */
+export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">, hasK6Names: boolean): RemoteWriteValues {
+  const values: RemoteWriteValues = { "remote-write-url": DEFAULT_URL };
+  const headers: string[] = [];
+  for (const [variable, value] of Object.entries(io.env)) {
+    if (!variable.startsWith(PREFIX) || !value) continue;
+    const name = variable.slice(PREFIX.length);
+    if (name.startsWith("HEADERS_")) headers.push(`${name.slice("HEADERS_".length)}=${value}`);
+    else if (K6_SIGV4_VARIABLES.includes(variable)) values["remote-write-auth"] = "sigv4";
+    else if (name === "TREND_STATS" && !hasK6Names)
+      warn(`${variable} has no effect: trends are pushed as histograms`, io);
+    else if (Object.hasOwn(VARIABLES, name)) Object.assign(values, VARIABLES[name]!(value));
+    else warn(`${variable} has no effect`, io);
+  }
+  const missing = K6_SIGV4_VARIABLES.filter((variable) => !io.env[variable]);
+  if (values["remote-write-auth"] !== undefined && missing.length > 0)
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `signing with SigV4 also needs ${missing.join(" and ")}`,
+      "Set all three variables, or none.",
+    );
+  if (!/^[a-z\d-]*$/.test(io.env[`${PREFIX}SIGV4_REGION`] ?? ""))
+    throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
+  if (headers.length > 0) values["remote-write-header"] = [...(values["remote-write-header"] ?? []), ...headers];
+  return values;
+}
+
+function intervalMsOf(text: string): number {
+  const read = readDuration(/^\d+$/.test(text) ? Number(text) : text);
+  if (read.ok) return read.value;
+  throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}PUSH_INTERVAL ${read.message}`, "For example: 5s");
+}
+
+/** Agents take credentials only from files. This one is readable by its owner alone, and ends with the process. */
+function privateFile(secret: string): string {
+  const folder = mkdtempSync(join(tmpdir(), "loadswarm-"));
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+  writeFileSync(join(folder, "credential"), secret, { mode: 0o600 });
+  return join(folder, "credential");
+}

@@ -1,0 +1,122 @@
+// Follows a run whose samples go to the outputs of `--out`.
+
+import {
+  type Companion,
+  type Follower,
+  follower,
+  type FollowOptions,
+  type RunSource,
+} from "../../cli/follow/follow.ts";
+import { checkFiles } from "../../cli/output/output-files.ts";
+import { warn as warnAtOnce } from "../../cli/warnings.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { printable } from "../../common/printable.ts";
+import { vuSeries } from "../../core/summary/vu-gauges.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { runTagsOf } from "../../metrics/samples/sample.ts";
+import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
+import { parsePlan } from "../../plan/parse.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { NamedOutput } from "./choice.ts";
+import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
+import { SampleReader } from "./reader.ts";
+
+export const MODULES: Record<
+  NamedOutput["name"],
+  () => Promise<{ planOutput(argument: string, context: OutputContext): PlannedOutput }>
+> = {
+  json: () => import("./json.ts"),
+  csv: () => import("./csv.ts"),
+  influxdb: () => import("./influxdb.ts"),
+  opentelemetry: () => import("./opentelemetry.ts"),
+  "experimental-prometheus-rw": () => import("./prometheus.ts"),
+};
+
+const REPORTS = ["json", "junit", "html", "csv", "markdown", "summary-export"];
+
+/**
+ * Checks the outputs, and returns the plan that asks the agents for samples. The files are created when the run has
+ * been published, so a refused run leaves the earlier ones alone. @throws LoadswarmError USAGE or CONFIG_INVALID
+ */
+export async function followSamples<L extends LoadedPlan>(
+  named: readonly NamedOutput[],
+  loaded: L,
+  options: FollowOptions,
+  io: Io,
+): Promise<Follower & { loaded: L }> {
+  let warn = (text: string): void => warnAtOnce(text, io);
+  const context = { plan: loaded.plan, io, warn: (text: string) => warn(text) };
+  const planned: PlannedOutput[] = [];
+  for (const { name, argument } of named) planned.push((await MODULES[name]()).planOutput(argument, context));
+  const files = [
+    ...Object.entries(options).flatMap(([flag, file]) =>
+      REPORTS.includes(flag) && file ? [{ flag: `--${flag}`, file }] : [],
+    ),
+    ...planned.flatMap(({ file }) => (file === undefined ? [] : [{ flag: "--out", file }])),
+  ];
+  try {
+    checkFiles(files, options.inputs ?? [], io);
+  } catch (error) {
+    const { code, message, hint } = error as LoadswarmError;
+    throw new LoadswarmError(code, message, hint.replace("--out - ", "--out json=- "), error);
+  }
+  if (files.filter(({ file }) => file === "-").length > 1)
+    throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give each of the others a file of its own.");
+  const failures: string[] = [];
+  const beside = (source: RunSource): Companion => {
+    const other = options.beside?.(source);
+    const end = startOutputs(source, planned, context, failures);
+    return {
+      update: (summary) => other?.update?.(summary),
+      async end(summary) {
+        // The progress display has stopped, and shows no more notes.
+        warn = (text) => warnAtOnce(text, io);
+        await Promise.all([end(summary !== null), other?.end?.(summary)]);
+      },
+    };
+  };
+  // A file that is incomplete fails a run that would otherwise have passed.
+  const exitCodeOf: FollowOptions["exitCodeOf"] = (summary, usual) =>
+    (options.exitCodeOf?.(summary, usual) ?? usual) || (failures.length > 0 ? EXIT.internal : EXIT.pass);
+  const reasonsOf: FollowOptions["reasonsOf"] = (summary) => [...(options.reasonsOf?.(summary) ?? []), ...failures];
+  const { note, finish } = await follower({ ...options, beside, exitCodeOf, reasonsOf }, io);
+  warn = (text) => note(`warning: ${printable(text)}`);
+  return { loaded: withSamples(loaded), note, finish };
+}
+
+/** Returns the function that ends the outputs. */
+function startOutputs(
+  source: RunSource,
+  planned: readonly PlannedOutput[],
+  { plan, warn }: OutputContext,
+  failures: string[],
+): (hasRunEnded: boolean) => Promise<void> {
+  const outputs: SampleOutput[] = [];
+  for (const each of planned) {
+    try {
+      outputs.push(each.open());
+    } catch (error) {
+      warn(`${(error as Error).message}; the run goes on without this output`);
+      failures.push((error as Error).message);
+    }
+  }
+  const gauges = new VuGauges(runTagsOf(plan.script?.options), plannedVus(plan));
+  const reader = new SampleReader(source.samples!, outputs, gauges, warn);
+  return async (hasRunEnded) => {
+    await reader.end(hasRunEnded);
+    await Promise.all(outputs.map((output) => output.close().catch(({ message }: Error) => failures.push(message))));
+  };
+}
+
+function plannedVus(plan: Plan): number {
+  const most = vuSeries(plan, []).find(({ metric }) => metric === "vus_max")?.value;
+  return most?.type === "gauge" ? most.value : 0;
+}
+
+function withSamples<L extends LoadedPlan>(loaded: L): L {
+  const content = JSON.parse(loaded.document) as { script: object };
+  const parsed = parsePlan(JSON.stringify({ ...content, script: { ...content.script, samples: true } }));
+  if (!parsed.ok) throw new LoadswarmError("PLAN_INVALID", parsed.faults[0]!.message, "");
+  return { ...loaded, plan: parsed.plan, document: parsed.document };
+}

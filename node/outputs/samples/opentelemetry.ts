@@ -1,0 +1,115 @@
+// The output `opentelemetry`: the totals of the whole swarm with k6's names, by OTLP over gRPC or HTTP.
+
+import { ownVersion } from "../../agent/version.ts";
+import { Totals } from "../../metrics/samples/totals.ts";
+import { Collector } from "../otlp/collector.ts";
+import { GrpcCollector } from "../otlp/grpc-collector.ts";
+import { boundOf, encodeTotals } from "../otlp/k6-messages.ts";
+import { partialSuccessOf } from "../otlp/messages.ts";
+import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
+import { MAX_SERIES, overflowText } from "./prometheus.ts";
+import { booleanOf, intervalMsOf, invalid, variablesOf } from "./variables.ts";
+
+const NAMES = `SERVICE_NAME SERVICE_VERSION METRIC_PREFIX FLUSH_INTERVAL EXPORT_INTERVAL HEADERS
+  EXPORTER_PROTOCOL EXPORTER_TYPE SINGLE_COUNTER_FOR_RATE
+  TLS_INSECURE_SKIP_VERIFY TLS_CERTIFICATE TLS_CLIENT_CERTIFICATE TLS_CLIENT_KEY
+  HTTP_EXPORTER_INSECURE HTTP_EXPORTER_ENDPOINT HTTP_EXPORTER_URL_PATH HTTP_EXPORTER_USERNAME HTTP_EXPORTER_PASSWORD
+  GRPC_EXPORTER_INSECURE GRPC_EXPORTER_ENDPOINT`.split(/\s+/);
+type Given = Readonly<Partial<Record<string, string>>>;
+
+/** These variables of k6 replace those of the OpenTelemetry specification. */
+const STANDARD = {
+  HEADERS: "HEADERS",
+  TLS_CERTIFICATE: "CERTIFICATE",
+  TLS_CLIENT_CERTIFICATE: "CLIENT_CERTIFICATE",
+  TLS_CLIENT_KEY: "CLIENT_KEY",
+};
+
+export function planOutput(argument: string, context: OutputContext): PlannedOutput {
+  const { io, warn } = context;
+  if (argument !== "") warn("--out opentelemetry takes no argument, as in k6; set the K6_OTEL_ variables");
+  const given: Given = variablesOf("K6_OTEL_", NAMES, context);
+  // Samples are added up as they arrive, so the flush interval is only checked.
+  intervalMsOf(given["FLUSH_INTERVAL"] ?? "1s", "K6_OTEL_FLUSH_INTERVAL");
+  const intervalMs = intervalMsOf(given["EXPORT_INTERVAL"] ?? "10s", "K6_OTEL_EXPORT_INTERVAL");
+  const attributes = (io.env["OTEL_RESOURCE_ATTRIBUTES"] ?? "").split(",").flatMap((entry) => {
+    const [, name, value = ""] = /^\s*([^=]+?)\s*=\s*(.*?)\s*$/.exec(entry) ?? [];
+    return name === undefined ? [] : [[name, process.getBuiltinModule("node:querystring").unescape(value)] as const];
+  });
+  const resource = Object.entries({
+    ...Object.fromEntries(attributes),
+    "service.name": given["SERVICE_NAME"] ?? (io.env["OTEL_SERVICE_NAME"] || "k6"),
+    "service.version": given["SERVICE_VERSION"] ?? ownVersion(),
+  });
+  const hasOneRateCounter = booleanOf(given["SINGLE_COUNTER_FOR_RATE"] ?? "true", "K6_OTEL_SINGLE_COUNTER_FOR_RATE");
+  const naming = { resource, prefix: given["METRIC_PREFIX"] ?? "", hasOneRateCounter };
+  const collector = collectorOf(given, io.env);
+  if (collector.warnings.length > 0) throw invalid(`--out opentelemetry: ${collector.warnings[0]}`, "");
+  return {
+    open: () => exporting(collector, (totals) => encodeTotals(totals.all(), naming, Date.now()), intervalMs, warn),
+  };
+}
+
+function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
+  const protocol = given["EXPORTER_PROTOCOL"] ?? given["EXPORTER_TYPE"] ?? "grpc";
+  if (!["grpc", "http", "http/protobuf"].includes(protocol))
+    throw invalid(`K6_OTEL_EXPORTER_PROTOCOL cannot be "${protocol}"`, "Choose grpc or http/protobuf.");
+  const kind = protocol === "grpc" ? "GRPC" : "HTTP";
+  const endpoint = given[`${kind}_EXPORTER_ENDPOINT`] ?? `localhost:${kind === "GRPC" ? 4317 : 4318}`;
+  const insecure = given[`${kind}_EXPORTER_INSECURE`] ?? env["OTEL_EXPORTER_OTLP_INSECURE"];
+  const scheme = booleanOf(insecure, `K6_OTEL_${kind}_EXPORTER_INSECURE`) ? "http" : "https";
+  const url = URL.parse(
+    `${scheme}://${endpoint}/${(given["HTTP_EXPORTER_URL_PATH"] ?? "v1/metrics").replace(/^\//, "")}`,
+  );
+  if (url === null || /[/@]/.test(endpoint))
+    throw invalid(`K6_OTEL_${kind}_EXPORTER_ENDPOINT must be HOST:PORT`, "Leave out the scheme and the path.");
+  const variables: Record<string, string | undefined> = { ...env };
+  for (const [own, name] of Object.entries(STANDARD))
+    if (given[own] !== undefined) variables[`OTEL_EXPORTER_OTLP_METRICS_${name}`] = given[own];
+  const { HTTP_EXPORTER_USERNAME: user, HTTP_EXPORTER_PASSWORD: password = "" } = given;
+  if (user !== undefined && kind === "HTTP") {
+    const basic = `authorization=Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
+    variables["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] =
+      `${variables["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] ?? ""},${basic}`;
+  }
+  const verifies = !booleanOf(given["TLS_INSECURE_SKIP_VERIFY"], "K6_OTEL_TLS_INSECURE_SKIP_VERIFY");
+  return new (kind === "GRPC" ? GrpcCollector : Collector)(url.href, `loadswarm/${ownVersion()}`, variables, verifies);
+}
+
+/** Totals are cumulative, so the next export makes up for one that failed or was skipped. */
+function exporting(
+  collector: Collector | GrpcCollector,
+  encode: (totals: Totals) => Uint8Array[],
+  intervalMs: number,
+  warn: OutputContext["warn"],
+): SampleOutput {
+  const totals = new Totals({ maxSeries: MAX_SERIES, inSeconds: false, bucketOf: boundOf });
+  let pending: Promise<void> | null = null;
+  let hasWarned = false;
+  const send = async (isLast: boolean): Promise<void> => {
+    try {
+      for (const message of encode(totals)) {
+        const partial = partialSuccessOf(await collector.post(message));
+        if (partial?.rejectedPoints)
+          throw new Error(`${partial.rejectedPoints} points were rejected: ${partial.reason}`);
+      }
+    } catch (error) {
+      const { message, code } = error as NodeJS.ErrnoException;
+      if (isLast || !hasWarned) warn(`${isLast ? "the last" : "an"} OpenTelemetry export failed: ${message || code}`);
+      hasWarned = true;
+    }
+  };
+  const timer = setInterval(() => (pending ??= send(false).finally(() => (pending = null))), intervalMs);
+  return {
+    add: (series, atMs, value) => totals.add(series, atMs, value),
+    flush() {},
+    async close() {
+      // The timer keeps the process alive while the collector pauses between its attempts.
+      await pending;
+      await (pending = send(true));
+      clearInterval(timer);
+      await collector.close();
+      if (totals.hasOverflowed) warn(overflowText("OpenTelemetry"));
+    },
+  };
+}

@@ -1,0 +1,65 @@
+// The output `experimental-prometheus-rw` with k6's names. The command pushes one set of series for the whole swarm.
+
+import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
+import { ownVersion } from "../../agent/version.ts";
+import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
+import { K6Series } from "../remote-write/k6-series.ts";
+import type { SenderEvent } from "../remote-write/sender.ts";
+import { remoteWriteVariables } from "./choice.ts";
+import type { OutputContext, PlannedOutput } from "./output.ts";
+import { booleanOf } from "./variables.ts";
+
+/** One URL with one status takes nine series. With more, a push would stall the command for seconds. */
+export const MAX_SERIES = 20_000;
+
+export function planOutput(argument: string, { io, warn }: OutputContext): PlannedOutput {
+  if (argument !== "")
+    warn("--out experimental-prometheus-rw takes no argument, as in k6; set K6_PROMETHEUS_RW_SERVER_URL");
+  const defaults = Object.fromEntries(PUSH.map((option) => [option.name, option.default]));
+  const given = { "remote-write-histograms": "classic", ...remoteWriteVariables(io, true) };
+  const config = checkRemoteWrite(
+    pushConfig({ ...defaults, ...given } as Parameters<typeof pushConfig>[0]).remoteWrite,
+    io.env,
+  )!;
+  const marksStale = booleanOf(io.env["K6_PROMETHEUS_RW_STALE_MARKERS"], "K6_PROMETHEUS_RW_STALE_MARKERS");
+  const hasHistograms = config.histograms === "native";
+  const open: PlannedOutput["open"] = () => {
+    const series = new K6Series({
+      receiver: { ...config.receiver, userAgent: `loadswarm/${ownVersion()}` },
+      // Every receiver of k6's pushes knows this version.
+      protocol: "1.0",
+      maxAgeMs: config.maxAgeMs,
+      trendStats: hasHistograms ? [] : config.trendStats,
+      hasHistograms,
+      instance: "",
+      maxSeries: MAX_SERIES,
+      now: Date.now,
+      onError: (error) => warn(`remote write: a push could not be encoded: ${String(error)}`),
+      onEvent: (event) => problemOf(event) !== null && warn(`remote write: ${problemOf(event)}`),
+    });
+    const timer = setInterval(() => series.isBusy || series.push(), config.intervalMs).unref();
+    return {
+      add: (one, atMs, value) => series.totals.add(one, atMs, value),
+      flush() {},
+      async close() {
+        clearInterval(timer);
+        await series.close(marksStale);
+        if (series.totals.hasOverflowed) warn(overflowText("remote write"));
+      },
+    };
+  };
+  return { open };
+}
+
+export function overflowText(output: string): string {
+  return `${output}: the series beyond ${MAX_SERIES} were added up as __other__; give URLs with ids a tag "name"`;
+}
+
+function problemOf(event: SenderEvent): string | null {
+  if (event.kind === "failing") return `${event.reason}; the pushes are kept and sent again`;
+  if (event.kind === "rejected")
+    return `the receiver rejected ${event.samples} values with status ${event.status}: ${event.body}`;
+  if (event.kind === "expired" || event.kind === "unreported") return `${event.samples} values were not delivered`;
+  if (event.kind !== "histogramsOff") return null;
+  return "the receiver has native histograms disabled, so it gets no trends; start it with --enable-feature=native-histograms";
+}

@@ -1,0 +1,144 @@
+// Writes the lines of an output to a file, a gzip file or a standard stream, and keeps the first failure for the end.
+
+import { createWriteStream, openSync } from "node:fs";
+import type { Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { createGzip } from "node:zlib";
+import { standardStream } from "../../cli/output/output-files.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import type { OutputContext } from "./output.ts";
+
+/** Lines are collected in a buffer of this size, which spares the joining of strings and most system calls. */
+const CHUNK_BYTES = 2 * 1024 * 1024;
+/** A character of a string takes at most this many bytes of UTF-8. */
+const MAX_CHARACTER_BYTES = 3;
+
+export class SampleFile {
+  readonly #file: string;
+  readonly #context: OutputContext;
+  readonly #stream: NodeJS.WritableStream;
+  /** This settles when the file is closed. It is null for a standard stream, which stays open. */
+  readonly #finished: Promise<void> | null = null;
+  /** Buffers that the stream has written are used again. */
+  readonly #spare: Buffer[] = [];
+  #chunk: Buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  #length = 0;
+  #time = Buffer.alloc(0);
+  #written: Promise<void> = Promise.resolve();
+  #failure: LoadswarmError | null = null;
+  /** Ends the wait for a write, because a gzip stream whose file has failed never finishes it. */
+  #onFailure = (): void => {};
+
+  /** @throws LoadswarmError USAGE if the file cannot be created */
+  constructor(file: string, context: OutputContext) {
+    this.#file = file;
+    this.#context = context;
+    const standard = standardStream(file, context.io);
+    if (standard !== null) {
+      this.#stream = standard;
+      return;
+    }
+    let disk: Writable;
+    try {
+      disk = createWriteStream(file, { fd: openSync(file, "w") });
+    } catch (cause) {
+      throw new LoadswarmError(
+        "USAGE",
+        `cannot write ${file}: ${fileReason(cause, "write")}`,
+        "Give another file.",
+        cause,
+      );
+    }
+    // The lowest level takes a third of the CPU time of the default, and its files are about a quarter larger.
+    const gzip = file.endsWith(".gz") ? createGzip({ level: 1, chunkSize: 256 * 1024 }) : null;
+    this.#stream = gzip ?? disk;
+    const finished =
+      gzip === null
+        ? new Promise<void>((done, fail) => disk.on("close", done).on("error", fail))
+        : pipeline(gzip, disk);
+    this.#finished = finished.catch((cause: unknown) => this.#fail(cause));
+  }
+
+  write(text: string): void {
+    this.#reserve(text.length * MAX_CHARACTER_BYTES);
+    this.#length += this.#chunk.write(text, this.#length);
+  }
+
+  /** Sets the ASCII text that `writeSample` puts before the value. The samples of one request share it. */
+  setTime(text: string): void {
+    if (text.length !== this.#time.length) this.#time = Buffer.alloc(text.length);
+    this.#time.write(text, "latin1");
+  }
+
+  /** Writes a line from bytes that were encoded once for its series, the time, and the ASCII text of its value. */
+  writeSample(before: Uint8Array, value: string, after: Uint8Array): void {
+    const time = this.#time;
+    this.#reserve(before.length + time.length + value.length + after.length);
+    const chunk = this.#chunk;
+    let at = this.#length;
+    chunk.set(before, at);
+    chunk.set(time, (at += before.length));
+    at += time.length;
+    for (let i = 0; i < value.length; i++) chunk[at++] = value.charCodeAt(i);
+    chunk.set(after, at);
+    this.#length = at + after.length;
+  }
+
+  flush(): Promise<void> {
+    this.#send();
+    return this.#written;
+  }
+
+  /** @throws LoadswarmError OUTPUT_FAILED */
+  async close(): Promise<void> {
+    await this.flush();
+    if (this.#finished !== null) this.#stream.end();
+    await this.#finished;
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  #reserve(sizeBytes: number): void {
+    if (this.#length + sizeBytes <= this.#chunk.length) return;
+    this.#send();
+    if (sizeBytes > this.#chunk.length) this.#chunk = Buffer.allocUnsafe(sizeBytes);
+  }
+
+  #send(): void {
+    const chunk = this.#chunk;
+    const bytes = chunk.subarray(0, this.#length);
+    this.#length = 0;
+    if (bytes.length === 0 || this.#failure !== null) return;
+    if (this.#finished === null) {
+      if (!this.#stream.write(bytes.toString())) this.#written = drained(this.#stream);
+      return;
+    }
+    this.#chunk = this.#spare.pop() ?? Buffer.allocUnsafe(CHUNK_BYTES);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#onFailure = resolve;
+    this.#written = promise;
+    this.#stream.write(bytes, () => {
+      this.#spare.push(chunk);
+      resolve();
+    });
+  }
+
+  #fail(cause: unknown): void {
+    const message = `cannot write ${this.#file}: ${fileReason(cause, "write")}`;
+    this.#failure = new LoadswarmError("OUTPUT_FAILED", message, "The file lacks the later samples of the run.", cause);
+    this.#context.warn(`${message}; the run goes on without this output`);
+    this.#onFailure();
+  }
+}
+
+/** Resolves when a stream takes more, or never will. */
+function drained(stream: NodeJS.WritableStream): Promise<void> {
+  if (!stream.writable) return Promise.resolve();
+  return new Promise((resolve) => {
+    const done = (): void => {
+      for (const event of ["drain", "close", "error"]) stream.off(event, done);
+      resolve();
+    };
+    for (const event of ["drain", "close", "error"]) stream.on(event, done);
+  });
+}

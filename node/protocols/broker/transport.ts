@@ -1,0 +1,146 @@
+// The base class of the transports that hand their messages to a broker's client library. It counts the bytes, and
+// keeps a message from being sent late when the library had to prepare for it.
+
+import type { Socket } from "node:net";
+import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import { openingTimeoutOf } from "../../engine/base/socket.ts";
+import type { MessageCall } from "../socket/call.ts";
+import type { Transport, TransportEvents } from "../socket/channel.ts";
+
+export type Done = (error?: Error | null) => void;
+
+const LOGGING_IN = timedOut("waiting for the broker to accept the connection");
+const NO_BYTES = Buffer.alloc(0);
+/** After a graceful close, the broker has this long to read the remaining data before the sockets are destroyed. */
+const LINGER_MS = 1000;
+
+/** Calls `done` when the operating system has taken all that has been written to the socket. */
+export function whenWritten(socket: Socket, done: Done): void {
+  if (socket.writableLength === 0) done(socket.errored);
+  else socket.write(NO_BYTES, done);
+}
+
+export abstract class LibraryTransport implements Transport {
+  protected readonly events: TransportEvents;
+  /** Only Kafka has more than one socket. */
+  protected readonly sockets: Socket[] = [];
+  protected isClosed = false;
+  #call: MessageCall | null = null;
+  #writtenBytes = 0;
+  #readBytes = 0;
+  /** The broker has refused a message whose step did not wait for it. The next message reports that. */
+  #lateRefusal: ErrorDetail | null = null;
+
+  constructor(events: TransportEvents) {
+    this.events = events;
+  }
+
+  get address(): string | undefined {
+    return this.sockets[0]?.remoteAddress;
+  }
+
+  get openingTimeout(): ErrorDetail {
+    return (this.sockets[0] === undefined ? null : openingTimeoutOf(this.sockets[0])) ?? LOGGING_IN;
+  }
+
+  write(call: MessageCall, done: Done): void {
+    const refusal = this.#lateRefusal;
+    this.#lateRefusal = null;
+    this.#call = call;
+    if (refusal !== null) return this.reject(call, refusal);
+    const counted: Done = (error) => {
+      this.countBytes();
+      done(error);
+    };
+    this.attempt(call, () => this.send(call, call.request.message!.awaitsReply ? done : counted));
+  }
+
+  end(): void {
+    this.isClosed = true;
+    this.logOut();
+    setTimeout(() => this.destroy(), LINGER_MS).unref();
+  }
+
+  destroy(): void {
+    this.isClosed = true;
+    this.countBytes();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  protected abstract send(call: MessageCall, done: Done): void;
+
+  /** Returns the kind and the reason of an error from the library. */
+  protected abstract detailOf(error: unknown): ErrorDetail;
+
+  protected logOut(): void {
+    for (const socket of this.sockets) socket.end();
+  }
+
+  protected readonly lose = (error: unknown): void => {
+    if (!this.isClosed) this.events.onLost(this.detailOf(error));
+  };
+
+  /** The libraries throw if a variable has made a message invalid, and they have then written nothing. */
+  protected attempt(call: MessageCall, send: () => void): void {
+    try {
+      send();
+    } catch (error) {
+      this.reject(call, errorDetail("other", `not sent: ${this.detailOf(error).reason}`));
+    }
+  }
+
+  /** Returns false if the call has ended while the library prepared for it, or if the lease has lapsed meanwhile. */
+  protected mayContinue(call: MessageCall): boolean {
+    if (this.isClosed || this.events.inFlight !== call) return false;
+    if (call.mayBegin()) return true;
+    // The session has taken the call back, so this only frees the channel for the next attempt.
+    this.events.onReply();
+    return false;
+  }
+
+  /** Ends the call successfully. The reply is given only if a check or a capture reads it. */
+  protected acknowledge(call: MessageCall, reply?: Buffer): void {
+    if (this.events.inFlight !== call) return;
+    this.#call = call;
+    this.countBytes();
+    if (reply === undefined || call.receive(reply)) this.events.onReply();
+    else this.events.onRejected(call.sizeError);
+  }
+
+  protected reject(call: MessageCall, detail: ErrorDetail): void {
+    if (this.events.inFlight !== call) return;
+    this.#call = call;
+    this.countBytes();
+    this.events.onRejected(detail);
+  }
+
+  /** Reports a refusal that the broker does not tie to a message. */
+  protected refuse(detail: ErrorDetail): void {
+    const call = this.events.inFlight;
+    if (call !== null) this.reject(call, detail);
+    else this.#lateRefusal = errorDetail(detail.kind, `not sent, because the previous one failed: ${detail.reason}`);
+  }
+
+  protected countBytes(): void {
+    let [writtenBytes, readBytes] = [0, 0];
+    for (const socket of this.sockets) {
+      writtenBytes += socket.bytesWritten;
+      readBytes += socket.bytesRead;
+    }
+    if (this.#call !== null) {
+      this.#call.bytesSent += Math.max(0, writtenBytes - this.#writtenBytes);
+      this.#writtenBytes = writtenBytes;
+    }
+    if (readBytes > this.#readBytes) this.events.onBytes(readBytes - this.#readBytes);
+    this.#readBytes = readBytes;
+  }
+
+  /** Stops counting the bytes of a socket that has closed. */
+  protected forgetSocket(socket: Socket): void {
+    const index = this.sockets.indexOf(socket);
+    if (index < 0) return;
+    this.sockets.splice(index, 1);
+    this.#writtenBytes -= socket.bytesWritten;
+    this.#readBytes -= socket.bytesRead;
+  }
+}

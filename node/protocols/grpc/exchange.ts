@@ -1,0 +1,141 @@
+// Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes the body.
+
+import type { Exchange, Setup } from "../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import { GRPC_CODES, type GrpcCode, numberOfCode, RECEIVED, statusOfCode } from "../../plan/schema/grpc-codes.ts";
+import { codeOfError, codeOfHttpStatus } from "./status.ts";
+
+const OK = numberOfCode("OK");
+const NO_BODY = Buffer.alloc(0);
+const NO_STATUS = errorDetail("protocol", "malformed response: no grpc-status");
+
+/** Returns the body of a call that has ended as OK, or the error that makes it fail after all. */
+export type ReadBody = (http: Exchange) => Buffer | ErrorDetail;
+
+export class GrpcExchange implements Exchange {
+  status: number;
+  error: ErrorKind | null;
+  body: Buffer = NO_BODY;
+  /** The number of messages that have arrived. */
+  messages = 1;
+  readonly http: Exchange;
+  /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
+  #derivedCode: number | null = null;
+  /** The server's code is read several times for each call. */
+  #sentCode: string | null = null;
+  /** This is set if the HTTP response is complete but is not a valid gRPC response. */
+  #errorDetail: ErrorDetail | null = null;
+
+  /** `ownCode` is given if the client has ended the call. */
+  constructor(http: Exchange, expectedCodes: readonly number[] | undefined, read: ReadBody, ownCode?: GrpcCode) {
+    this.http = http;
+    this.status = http.status;
+    this.error = http.error;
+    let code: GrpcCode | null;
+    if (ownCode !== undefined) code = (ownCode === "OK" ? this.#take(read(http)) : null) ?? ownCode;
+    else code = http.error === null ? this.#readResponse(read) : codeOfError(http.error, http.resetCode);
+    if (code === null) return;
+    this.#derivedCode = numberOfCode(code);
+    // A gRPC client sees only the code, so a timeout or a reset is no failure if the step expects its code.
+    if (expectedCodes?.includes(this.#derivedCode) === true) this.error = null;
+    if (this.error === null) this.status = statusOfCode(this.#derivedCode);
+  }
+
+  /** Reads the status and the message of a complete response. Returns the code to use instead of the server's, if any. */
+  #readResponse(read: ReadBody): GrpcCode | null {
+    const sent = (this.#sentCode = this.header("grpc-status")) ?? "";
+    const code = sent === "0" ? OK : /^\d{1,9}$/.test(sent) ? Number(sent) : null;
+    if (code !== null && code !== OK) {
+      this.status = statusOfCode(code);
+      return code < GRPC_CODES.length ? null : "UNKNOWN";
+    }
+    if (this.http.status !== 200) return codeOfHttpStatus(this.http.status);
+    if (code !== null) return this.#take(read(this.http));
+    this.#take(NO_STATUS);
+    return "UNKNOWN";
+  }
+
+  #take(read: Buffer | ErrorDetail): GrpcCode | null {
+    if (Buffer.isBuffer(read)) {
+      this.body = read;
+      return null;
+    }
+    this.#errorDetail = read;
+    this.error = read.kind;
+    return codeOfError(read.kind, undefined);
+  }
+
+  get startMs(): number {
+    return this.http.startMs;
+  }
+
+  get setup(): Setup | null | undefined {
+    return this.http.setup;
+  }
+
+  get writtenMs(): number {
+    return this.http.writtenMs;
+  }
+
+  get firstByteMs(): number {
+    return this.http.firstByteMs;
+  }
+
+  get endMs(): number {
+    return this.http.endMs;
+  }
+
+  get bytesSent(): number {
+    return this.http.bytesSent;
+  }
+
+  get bytesReceived(): number {
+    return this.http.bytesReceived;
+  }
+
+  get errorCode(): string | undefined {
+    return this.http.errorCode;
+  }
+
+  reason(): string {
+    if (this.#errorDetail !== null) return this.#errorDetail.reason;
+    if (this.http.error !== null) return this.http.reason();
+    const [name] = GRPC_CODES[Number(this.header("grpc-status"))] ?? ["UNKNOWN"];
+    const isFromProxy = this.#derivedCode !== null && this.http.status !== 200 && this.http.status !== 0;
+    if (isFromProxy) return `${name}: HTTP status ${this.http.status} instead of a gRPC response`;
+    const message = withoutValues(this.header("grpc-message") ?? "");
+    return message === "" ? name : `${name}: ${message}`;
+  }
+
+  sample(): Buffer {
+    if (this.body.length > 0) return this.body;
+    const message = this.header("grpc-message") ?? "";
+    if (message !== "") return Buffer.from(message);
+    // The body of a gRPC response is binary. Any other body is probably the error page of a proxy.
+    return this.http.header("content-type")?.startsWith("application/grpc") === true ? NO_BODY : this.http.sample();
+  }
+
+  /** Returns the initial metadata, followed by the trailing metadata. */
+  headers(): readonly string[] {
+    return this.http.headers?.() ?? [];
+  }
+
+  /** Returns a value from the initial metadata or, failing that, from the trailing metadata. */
+  header(name: string): string | null {
+    if (name === RECEIVED) return String(this.messages);
+    if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
+    if (name === "grpc-status" && this.#sentCode !== null) return this.#sentCode;
+    const value = this.http.header(name) ?? this.http.trailer?.(name) ?? null;
+    return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
+  }
+}
+
+/** Decodes `grpc-message`, the only metadata value that gRPC percent-encodes. */
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,149 @@
+// Carries one streaming gRPC call. Messages leave one at a time, when flow control and the lease allow it.
+
+import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import type { Duplex, Http2Request, OpenBody } from "../http/h2/duplex.ts";
+import { GrpcExchange } from "./exchange.ts";
+import { CUT_SHORT, MessageReader } from "./framing.ts";
+
+/** Without a lease, a stream with a message to send looks again after this time. */
+const LEASE_POLL_MS = 20;
+
+/** The side of a stream that decides what is sent, and reads what arrives. */
+export interface StreamUser {
+  /** Returns the next framed message, "end" if there is none, or "wait" if `resume` will be called later. */
+  next(): Uint8Array | "end" | "wait";
+  /** The bytes are valid only during the call. An error ends the stream. */
+  onMessage(message: Buffer): ErrorDetail | null;
+  /** Returns the body of the exchange for a stream that has ended as OK, or the error that makes it fail. */
+  result(): Buffer | ErrorDetail;
+  onOpen?(): void;
+  /** The stream has ended, for whatever reason. */
+  onClosed?(): void;
+}
+
+export class GrpcStream implements Call, Duplex, Sink {
+  readonly vu: number | undefined;
+  readonly scenarioKey: string | undefined;
+  sent = 0;
+  received = 0;
+  readonly #user: StreamUser;
+  readonly #sink: Sink;
+  readonly #series: DriverSeries | undefined;
+  readonly #request: PreparedRequest;
+  readonly #reader: MessageReader;
+  readonly #take = (message: Buffer): ErrorDetail | null => {
+    if (this.#isClosed) return null;
+    this.received++;
+    this.#series?.add("grpc_streams_msgs_received", 1);
+    return this.#user.onMessage(message);
+  };
+  #call: Call | null = null;
+  #body: OpenBody | null = null;
+  #isWriting = false;
+  #isClosed = false;
+  #cancelsAtAnswer = false;
+  #poll: NodeJS.Timeout | undefined;
+
+  constructor(request: PreparedRequest, sink: Sink, user: StreamUser, maxMessageBytes?: number) {
+    this.vu = sink.vu;
+    this.scenarioKey = sink.scenarioKey;
+    this.#user = user;
+    this.#sink = sink;
+    this.#series = sink.series;
+    this.#request = request;
+    this.#reader = new MessageReader(maxMessageBytes);
+  }
+
+  start(http2: Driver, nowMs?: number): this {
+    const request: Http2Request = { ...this.#request, body: null, keepBody: false, duplex: this };
+    this.#call = http2.send(request, this, nowMs);
+    return this;
+  }
+
+  /** Sends what the user has, unless a message is still on its way out. */
+  resume(): void {
+    const body = this.#body;
+    if (body === null || body.isEnded || this.#isWriting || this.#isClosed || this.#poll !== undefined) return;
+    if (!this.#sink.mayBegin()) {
+      this.#poll = setTimeout(() => {
+        this.#poll = undefined;
+        this.resume();
+      }, LEASE_POLL_MS);
+      return;
+    }
+    const next = this.#user.next();
+    if (next === "wait") return;
+    if (next === "end") return body.end();
+    this.#isWriting = true;
+    body.write(next, false);
+  }
+
+  /** Cancels the stream, and reports it with this code unless the user's result is an error. */
+  cancel(code: "OK" | "CANCELLED"): void {
+    if (this.#isClosed) return;
+    const http = this.abort();
+    const exchange = new GrpcExchange(http, this.#request.expectedCodes, () => this.#user.result(), code);
+    exchange.messages = this.received;
+    this.#sink.onSettled(exchange);
+  }
+
+  /** Ends the stream as OK, as soon as the server has begun its response. */
+  cancelOnceAnswered(): void {
+    if ((this.#call as unknown as Exchange).status === 200) this.cancel("OK");
+    else this.#cancelsAtAnswer = true;
+  }
+
+  abort(): Exchange {
+    this.#close();
+    return this.#call!.abort();
+  }
+
+  onOpen(body: OpenBody): void {
+    this.#body = body;
+    this.#series?.add("grpc_streams", 1);
+    this.#user.onOpen?.();
+    this.resume();
+  }
+
+  onDrain(): void {
+    if (!this.#isWriting) return;
+    this.#isWriting = false;
+    this.sent++;
+    this.#series?.add("grpc_streams_msgs_sent", 1);
+    this.resume();
+  }
+
+  onBody(response: Exchange, bytes: Buffer, from: number, to: number): ErrorDetail | null {
+    const error = this.#reader.read(response, bytes.subarray(from, to), this.#take);
+    if (error === null && this.#cancelsAtAnswer) this.cancel("OK");
+    if (!this.#isClosed) return error;
+    this.#reader.release();
+    return null;
+  }
+
+  onSettled(http: Exchange): void {
+    const isCutShort = this.#reader.isWithinMessage;
+    this.#close();
+    const read = (): Buffer | ErrorDetail => (isCutShort ? CUT_SHORT : this.#user.result());
+    const exchange = new GrpcExchange(http, this.#request.expectedCodes, read);
+    exchange.messages = this.received;
+    this.#sink.onSettled(exchange);
+  }
+
+  mayBegin(): boolean {
+    return this.#sink.mayBegin();
+  }
+
+  onDeferred(): void {
+    this.#close();
+    this.#sink.onDeferred();
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#poll);
+    this.#reader.release();
+    this.#user.onClosed?.();
+  }
+}

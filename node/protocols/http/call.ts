@@ -1,0 +1,140 @@
+// Defines the base class of an in-flight request in any protocol. It holds the timings, enforces the timeout and size
+// limits, and notifies the sink when the request ends.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
+import type { Call, Exchange, Peer, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
+import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK } from "../../engine/base/error-details.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import { KeptBody, sizeErrorOf } from "./body.ts";
+import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+export abstract class HttpCall implements Call, Exchange, Expiring {
+  status = 0;
+  error: ErrorKind | null = null;
+  readonly startMs: number;
+  setup: Setup | null = null;
+  peer: Peer | null = null;
+  writtenMs = 0;
+  firstByteMs = 0;
+  endMs = 0;
+  bytesSent = 0;
+  bytesReceived = 0;
+  before: Expiring | null = null;
+  after: Expiring | null = null;
+  readonly request: PreparedRequest;
+  /** True if the request is being retried because the target reported that it did not process the first attempt. */
+  isRetry = false;
+  #isSettled = false;
+  #body: KeptBody | null = null;
+  /** The first bytes of an error response whose body is not kept. */
+  #start: Buffer = NO_BODY;
+  #errorDetail: ErrorDetail | null = null;
+  readonly #sink: Sink;
+  readonly #deadline: Queue;
+
+  constructor(request: PreparedRequest, sink: Sink, deadlines: Deadlines, startMs = monotonicMs()) {
+    this.startMs = startMs;
+    this.request = request;
+    this.#sink = sink;
+    this.#deadline = deadlines.add(this, request.timeoutMs);
+  }
+
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  get body(): Buffer {
+    return this.#body === null ? NO_BODY : this.#body.bytes();
+  }
+
+  /** The error to report when the response has exceeded a size limit. */
+  get sizeError(): ErrorDetail {
+    return sizeErrorOf(this.#body);
+  }
+
+  get errorCode(): string | undefined {
+    return this.#errorDetail?.errorCode;
+  }
+
+  reason(): string {
+    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+  }
+
+  sample(): Buffer {
+    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+  }
+
+  header(name: string): string | null {
+    const values = this.values(name);
+    return values.length > 1 ? values.join(", ") : (values[0] ?? null);
+  }
+
+  abstract values(name: string): readonly string[];
+
+  /** Asks the sink whether the request may be written now. If not, this ends the call and returns false. */
+  mayBegin(): boolean {
+    if (this.#sink.mayBegin()) return true;
+    // A request that has already been written cannot count as deferred, so it fails instead.
+    if (this.isRetry) this.fail(HELD_BACK);
+    else if (this.settle(null)) this.#sink.onDeferred();
+    return false;
+  }
+
+  /** Records the time spent waiting for a free connection, then checks as `mayBegin` does that writing is allowed. */
+  resumeAfterWait(): boolean {
+    this.setup = { blockedMs: monotonicMs() - this.startMs, connectingMs: 0, tlsMs: 0 };
+    return this.mayBegin();
+  }
+
+  /** Ends the call successfully once the complete response has arrived. */
+  succeed(endMs: number): void {
+    if (!this.settle(null, endMs)) return;
+    this.#sink.onSettled(this);
+    // The body of a redirect may still become the sample of a failure.
+    if (this.request.borrowsBody === true && this.status < 300) this.#body?.recycle();
+  }
+
+  fail(errorDetail: ErrorDetail): void {
+    if (!this.settle(errorDetail.kind)) return;
+    this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : errorDetail;
+    this.#sink.onSettled(this);
+  }
+
+  abstract expire(): void;
+
+  abstract abort(): Exchange;
+
+  /** Takes a piece of the response body. Returns false if the response exceeds a size limit. */
+  protected acceptBody(bytes: Buffer, from: number, to: number): boolean {
+    const { onBody } = this.request;
+    if (onBody !== undefined && this.status < 300) {
+      onBody(this, bytes, from, to);
+      return true;
+    }
+    if (this.request.keepBody) {
+      this.#body ??= new KeptBody(this.request.borrowsBody);
+      if (!this.#body.append(bytes, from, to)) return false;
+    } else if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
+    return true;
+  }
+
+  /** The largest response body that this request accepts, in bytes. Only the timeout ends one that is discarded. */
+  protected get maxBodyBytes(): number {
+    return this.request.keepBody ? MAX_KEPT_BODY_BYTES : Number.POSITIVE_INFINITY;
+  }
+
+  /** Ends the call without notifying the sink. Returns false if the call had already ended. */
+  protected settle(kind: ErrorKind | null, endMs = monotonicMs()): boolean {
+    if (this.#isSettled) return false;
+    this.#isSettled = true;
+    this.error = kind;
+    this.endMs = endMs;
+    this.#deadline.remove(this);
+    this.#body?.release();
+    return true;
+  }
+}

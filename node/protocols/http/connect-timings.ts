@@ -1,0 +1,41 @@
+// Measures the phases of opening a connection: DNS lookup, TCP connect and TLS handshake.
+
+import type { Socket } from "node:net";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Setup } from "../../engine/base/driver.ts";
+
+export class ConnectTimings {
+  readonly #openedMs = monotonicMs();
+  readonly #isTls: boolean;
+  #resolvedMs = 0;
+  #connectedMs = 0;
+  #securedMs = 0;
+
+  /** `onOpen` is called when the socket is connected and, with TLS, the handshake is complete. */
+  constructor(socket: Socket, isTls: boolean, onOpen: () => void) {
+    this.#isTls = isTls;
+    // If a name has several addresses, the failed attempts count as connecting time.
+    socket.once("lookup", () => (this.#resolvedMs = monotonicMs()));
+    socket.once("connect", () => (this.#connectedMs = monotonicMs()));
+    socket.once(isTls ? "secureConnect" : "connect", () => {
+      this.#securedMs = monotonicMs();
+      onOpen();
+    });
+  }
+
+  /** The duration of the TCP handshake, once the socket is connected. */
+  get handshakeMs(): number {
+    return this.#connectedMs - Math.max(this.#resolvedMs, this.#openedMs);
+  }
+
+  /**
+   * Returns the setup phases of a request that started at `startMs` on a connection that became usable at `readyMs`.
+   * Waiting for the target's HTTP/2 SETTINGS counts as connecting.
+   */
+  setupOf(startMs: number, readyMs: number): Setup {
+    const fromMs = Math.max(this.#resolvedMs, this.#openedMs, startMs);
+    const connectedMs = Math.max(this.#connectedMs, fromMs);
+    const tlsMs = this.#isTls ? Math.max(0, this.#securedMs - connectedMs) : 0;
+    return { blockedMs: fromMs - startMs, connectingMs: readyMs - fromMs - tlsMs, tlsMs };
+  }
+}

@@ -1,0 +1,99 @@
+// Holds the state of one in-flight HTTP/1.1 request and collects its response.
+
+import type { Deadlines } from "../../../engine/base/deadlines.ts";
+import type { Exchange, PreparedRequest, Sink } from "../../../engine/base/driver.ts";
+import { type ErrorDetail, TIMED_OUT } from "../../../engine/base/error-details.ts";
+import { HttpCall } from "../call.ts";
+import { headersOf, type SharedHead, valuesOf } from "./head-text.ts";
+import type { ResponseParser, ResponseSink } from "./parser.ts";
+import type { Message } from "./request.ts";
+
+/** These methods have the same effect whether they are sent once or twice (RFC 9110, 9.2.2). */
+const IDEMPOTENT: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
+
+const LINE_END = /\r?\n/;
+
+/** The connection that carries a request. It is notified when the request times out or is aborted. */
+export interface Carrier {
+  /** The error of a request that times out before it is written. */
+  readonly openingTimeout: ErrorDetail;
+  abandon(call: Http1Call): void;
+}
+
+export class Http1Call extends HttpCall implements ResponseSink {
+  readonly message: Message;
+  carrier: Carrier | null = null;
+  /** True once the last byte of the request has been handed to the operating system. */
+  isWritten = false;
+  #head = "";
+  #sharedHead: SharedHead | null = null;
+
+  constructor(request: PreparedRequest, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
+    super(request, sink, deadlines, startMs);
+    this.message = message;
+  }
+
+  get isIdempotent(): boolean {
+    return IDEMPOTENT.has(this.request.method);
+  }
+
+  get keepsHead(): boolean {
+    return this.request.keepHeaders !== false;
+  }
+
+  override values(name: string): readonly string[] {
+    const shared = this.#sharedHead;
+    return shared === null || name === "content-length" ? valuesOf(this.#head, name) : shared.valuesOf(name);
+  }
+
+  /** Returns the response's header names and values in the order received. */
+  headers(): string[] {
+    return headersOf(this.#head);
+  }
+
+  statusLine(): string {
+    return this.#head.split(LINE_END, 1)[0]!;
+  }
+
+  /** Resets the call for a retry after an earlier response closed its connection. Only the byte counts are kept. */
+  retry(): void {
+    this.isRetry = true;
+    this.isWritten = false;
+    this.writtenMs = 0;
+    this.carrier = null;
+  }
+
+  onHead(parser: ResponseParser): boolean {
+    if (this.isSettled) return true;
+    this.status = parser.status;
+    this.#head = parser.head;
+    this.#sharedHead = parser.sharedHead;
+    return parser.length <= this.maxBodyBytes;
+  }
+
+  onData(bytes: Buffer, from: number, to: number): boolean {
+    // The body of an abandoned request is still read and discarded, because pipelined responses follow it.
+    return this.isSettled || this.acceptBody(bytes, from, to);
+  }
+
+  /** Handles a timeout. The connection is updated first, so that a new request from the sink sees the current pool. */
+  override expire(): void {
+    if (this.isSettled) return;
+    this.error = "timeout";
+    const errorDetail = this.#timeoutError();
+    this.carrier?.abandon(this);
+    this.fail(errorDetail);
+  }
+
+  override abort(): Exchange {
+    const { carrier } = this;
+    if (this.settle(null)) carrier?.abandon(this);
+    return this;
+  }
+
+  #timeoutError(): ErrorDetail {
+    if (this.firstByteMs > 0) return TIMED_OUT.reading;
+    if (this.writtenMs > 0) return this.isWritten ? TIMED_OUT.waiting : TIMED_OUT.sending;
+    return this.carrier?.openingTimeout ?? TIMED_OUT.queued;
+  }
+}

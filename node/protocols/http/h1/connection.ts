@@ -1,0 +1,275 @@
+// Implements one HTTP/1.1 connection. It writes requests in order, reads their responses, and fails or retries the
+// pending requests when it closes.
+
+import type { OnReadOpts, Socket } from "node:net";
+import type { Renewable } from "../../../engine/base/address-book.ts";
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Peer } from "../../../engine/base/driver.ts";
+import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../engine/base/error-details.ts";
+import { errorOf } from "../../../engine/base/outcome.ts";
+import { writePieces } from "../../../engine/base/request-body.ts";
+import { openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
+import { ConnectTimings } from "../connect-timings.ts";
+import type { ReapableConnection } from "../idle-reaper.ts";
+import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
+import type { Carrier, Http1Call } from "./call.ts";
+import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
+import type { HeadCache } from "./head-cache.ts";
+import { BIG_REQUEST_BYTES } from "./limits.ts";
+import { ResponseParser } from "./parser.ts";
+
+/** The connection pool that an HTTP/1.1 connection belongs to. */
+export interface ConnectionOwner {
+  /** The buffer that the socket reads into. */
+  readonly readBuffer: Buffer;
+  /** All connections to the same origin share this cache. */
+  readonly headCache: HeadCache;
+  readonly idleTimeout: IdleTimeout;
+  /** Creates the socket and starts to connect. */
+  open(onread: OnReadOpts): Socket;
+  /** Called when the connection can take another request. */
+  hasRoom(connection: Connection): void;
+  /** Retries a request that was pipelined behind a `connection: close` response, so the target has not processed it. */
+  retry(call: Http1Call): void;
+  /** Called when the connection has been closed. */
+  forget(connection: Connection): void;
+}
+
+export class Connection implements Carrier, ReapableConnection, Renewable {
+  /** True once the connection has been closed. It is false while the connection is still being opened. */
+  isClosed = false;
+  /** True if the connection takes no more requests, because it is being renewed or a response may never arrive. */
+  isRetired = false;
+  /** True once the socket is connected and any TLS handshake is complete. */
+  isReady = false;
+  /** True while the connection is in its pool's free list. */
+  isFree = false;
+  /** True if no request may be pipelined behind the one that the connection currently carries. */
+  isExclusive = false;
+  wasIdle = false;
+  bagIndex = -1;
+  readonly idle: IdleTracker;
+  readonly #owner: ConnectionOwner;
+  readonly #isTls: boolean;
+  readonly #socket: Socket;
+  readonly #parser: ResponseParser;
+  /** The requests that are waiting for the connection to open or for their response, in order. */
+  readonly #calls: Http1Call[] = [];
+  readonly #timings: ConnectTimings;
+  #isReadingResponse = false;
+  #isCorked = false;
+  #peer: Peer | null = null;
+
+  constructor(owner: ConnectionOwner, isTls: boolean) {
+    this.#owner = owner;
+    this.#isTls = isTls;
+    this.idle = new IdleTracker(owner.idleTimeout);
+    this.#parser = new ResponseParser(owner.headCache);
+    const callback = (count: number, bytes: Uint8Array): boolean => {
+      this.#read(count, bytes as Buffer);
+      return true;
+    };
+    const socket = owner.open({ buffer: owner.readBuffer, callback });
+    this.#socket = socket;
+    this.#timings = new ConnectTimings(socket, isTls, () => this.#ready());
+    socket.once("end", () => this.#end());
+    socket.on("error", (error) => this.#onLost(errorOf(error)));
+    socket.once("close", () => this.#onLost(CLOSED));
+  }
+
+  get load(): number {
+    return this.#calls.length;
+  }
+
+  get openingTimeout(): ErrorDetail {
+    return openingTimeoutOf(this.#socket) ?? TIMED_OUT.queued;
+  }
+
+  get address(): string | undefined {
+    return this.#socket.remoteAddress;
+  }
+
+  renew(): void {
+    this.isRetired = true;
+    if (this.#calls.length === 0) this.close();
+  }
+
+  /** Returns true if a request can be written to the connection, as far as the client can know. */
+  isUsable(nowMs: number, idleTimeoutMs?: number): boolean {
+    return !this.isClosed && !this.isRetired && this.idle.isFresh(nowMs, idleTimeoutMs);
+  }
+
+  /** Assigns the request to this connection and writes it as soon as the connection is open. */
+  carry(call: Http1Call, batches: boolean): void {
+    call.carrier = this;
+    this.wasIdle = false;
+    this.#calls.push(call);
+    if (!this.isReady) return;
+    if (batches && !this.#isCorked) this.#cork();
+    this.#write(call);
+  }
+
+  /**
+   * Gives up a request that timed out or was aborted. If other requests on this connection still await responses, its
+   * response is read and discarded. Otherwise the connection is closed.
+   */
+  abandon(call: Http1Call): void {
+    let isInFront = true;
+    for (const other of this.#calls) {
+      if (other === call) isInFront = false;
+      else if (!other.isSettled) {
+        if (!isInFront) this.isRetired = true;
+        return;
+      }
+    }
+    this.#calls.length = 0;
+    this.#isReadingResponse = false;
+    this.close();
+  }
+
+  /**
+   * Closes the connection; `resets` sends a TCP reset, which leaves no port in TIME_WAIT. Pending requests fail when
+   * the socket has closed.
+   */
+  close(resets = false): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.idle.onClosed();
+    this.#owner.forget(this);
+    if (resets && !this.#isTls) this.#socket.resetAndDestroy();
+    else this.#socket.destroy();
+  }
+
+  /** Writes the waiting requests once the socket is open. Requests added during the loop are written after them. */
+  #ready(): void {
+    const nowMs = monotonicMs();
+    this.idle.onConnected(this.#timings.handshakeMs);
+    let i = 0;
+    while (i < this.#calls.length && !this.isClosed) {
+      const call = this.#calls[i]!;
+      if (call.isSettled || !call.mayBegin()) {
+        const at = this.#calls.indexOf(call);
+        if (at >= 0) this.#calls.splice(at, 1);
+        continue;
+      }
+      call.setup = this.#timings.setupOf(call.startMs, nowMs);
+      this.#write(call);
+      i++;
+    }
+    this.isReady = true;
+    if (this.#calls.length === 0) this.idle.onIdle(nowMs);
+    if (!this.isClosed) this.#owner.hasRoom(this);
+  }
+
+  #write(call: Http1Call): void {
+    const { head, body, sizeBytes } = call.message;
+    const socket = this.#socket;
+    const isBig = sizeBytes > BIG_REQUEST_BYTES;
+    const written = isBig ? () => this.#written(call) : undefined;
+    call.bytesSent += sizeBytes;
+    if (call.keepsHead) call.peer = this.#peer ??= peerOf(socket, this.#isTls, "HTTP/1.1");
+    if (body !== null) {
+      socket.cork();
+      socket.write(head as string, "latin1");
+      writePieces(socket, body, written);
+      socket.uncork();
+    } else if (typeof head === "string") socket.write(head, "latin1", written);
+    else socket.write(head, written);
+    call.isWritten = !isBig;
+    call.writtenMs = monotonicMs();
+    this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
+  }
+
+  #written(call: Http1Call): void {
+    call.isWritten = true;
+    // The response may have started before the request was fully written, and then the timestamp must not move.
+    if (call.firstByteMs === 0 && !call.isSettled) call.writtenMs = monotonicMs();
+  }
+
+  /** Corks the socket, so that all requests of the current tick go out in one write. */
+  #cork(): void {
+    this.#isCorked = true;
+    this.#socket.cork();
+    process.nextTick(() => {
+      this.#isCorked = false;
+      this.#socket.uncork();
+    });
+  }
+
+  #read(count: number, bytes: Buffer): void {
+    const nowMs = monotonicMs();
+    let at = 0;
+    while (at < count) {
+      if (this.isClosed) return;
+      const call = this.#calls[0];
+      // The target sent unsolicited data, which must not be mistaken for the response to the next request.
+      if (call === undefined || call.writtenMs === 0) return this.#onLost(UNSOLICITED);
+      if (!this.#isReadingResponse) this.#begin(call, nowMs);
+      call.bytesReceived += count - at;
+      at = this.#parser.parse(bytes, at, count);
+      call.bytesReceived -= count - at;
+      const { parseError } = this.#parser;
+      if (parseError !== null) return this.#onLost(isTlsAlert(bytes) ? PLAIN_TO_TLS : malformed(parseError, bytes));
+      if (this.#parser.isRefused) return this.#onLost(call.sizeError);
+      if (this.#parser.isEnd) this.#complete(call, nowMs, at < count);
+    }
+  }
+
+  #begin(call: Http1Call, nowMs: number): void {
+    this.#isReadingResponse = true;
+    call.firstByteMs = nowMs;
+    this.idle.onResponse(nowMs - call.writtenMs);
+    this.#parser.begin(call, call.request.method, call.keepsHead);
+  }
+
+  /** Finishes a response. The connection is released before the sink is notified, so the next request can reuse it. */
+  #complete(call: Http1Call, nowMs: number, isMore: boolean): void {
+    const { persists, keepAliveSeconds } = this.#parser;
+    this.#isReadingResponse = false;
+    // Unlike `shift`, `pop` is compiled inline and keeps the array's memory for the next request.
+    if (this.#calls.length === 1) this.#calls.pop();
+    else this.#calls.shift();
+    if (this.#calls.length === 0) this.idle.onIdle(nowMs, keepAliveSeconds);
+    const isOver =
+      !persists || call.message.closes || !call.isWritten || ((isMore || this.isRetired) && this.#calls.length === 0);
+    if (isOver) {
+      const isAnnounced = this.#parser.saysClose || call.message.closes;
+      this.close(call.request.http?.close === "rst");
+      this.#failOrRetryPending(BEHIND_FAILED, isAnnounced);
+    } else {
+      this.#owner.hasRoom(this);
+    }
+    call.succeed(nowMs);
+  }
+
+  /** Handles the target's end of stream, which either completes a close-delimited response or cuts it short. */
+  #end(): void {
+    const [call] = this.#calls;
+    if (this.isClosed || call === undefined || !this.#isReadingResponse || !this.#parser.close())
+      return this.#onLost(CLOSED);
+    this.#complete(call, monotonicMs(), false);
+  }
+
+  /** Handles the loss of the connection by failing the response in progress and all requests behind it. */
+  #onLost(cause: ErrorDetail): void {
+    const errorDetail = this.idle.errorOnLost(cause, monotonicMs());
+    const hadResponseStarted = this.#isReadingResponse;
+    this.#isReadingResponse = false;
+    this.close();
+    if (hadResponseStarted) this.#calls.shift()?.fail(errorDetail);
+    this.#failOrRetryPending(hadResponseStarted ? BEHIND_FAILED : errorDetail, false);
+  }
+
+  /**
+   * Fails or retries the remaining requests. A written request is normally not sent again: the target may have
+   * processed it, and would then see more requests than are reported. The exception is an idempotent request behind a
+   * `connection: close` response, which the target must not process (RFC 9112, 9.6).
+   */
+  #failOrRetryPending(errorDetail: ErrorDetail, isUnread: boolean): void {
+    for (const call of this.#calls.splice(0)) {
+      const mayRetry = isUnread && call.isIdempotent && !call.isRetry && call.writtenMs > 0;
+      if (mayRetry && !call.isSettled) this.#owner.retry(call);
+      else call.fail(errorDetail);
+    }
+  }
+}

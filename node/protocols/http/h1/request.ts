@@ -1,0 +1,152 @@
+// Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
+
+import type { PreparedRequest } from "../../../engine/base/driver.ts";
+import type { HttpProxy } from "../../../engine/base/network.ts";
+import { type Body, piecesOf, sizeOf } from "../../../engine/base/request-body.ts";
+import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
+import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
+import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
+import { passesHeader } from "../unsendable.ts";
+import { withUserAgent } from "../user-agent.ts";
+
+/** An encoded HTTP/1.1 request, ready to be written. */
+export interface Message {
+  /** Holds the whole request if `body` is null, and otherwise everything before the body. A string is Latin-1. */
+  readonly head: Buffer | string;
+  readonly body: readonly Uint8Array[] | null;
+  readonly sizeBytes: number;
+  /** True if the request carries `connection: close`. */
+  readonly closes: boolean;
+}
+
+/** The parts that all requests of a step share, together with the step's most recent request. */
+interface StepParts extends StepFacts {
+  readonly before: string;
+  /** The text from the HTTP version up to the last header that does not depend on the body. */
+  readonly after: string;
+  readonly closes: boolean;
+  /** The value of the step's own `content-length` header, or -1 if it has none. */
+  readonly contentLength: number;
+  path: string | null;
+  body: Body | null;
+  message: Message | null;
+}
+
+/** Encodes the requests to one origin. */
+export class RequestEncoder {
+  readonly #host: string;
+  readonly #proxy: HttpProxy | null;
+  readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
+  /** The last request that was encoded twice in a row. A step without variables passes this same object every time. */
+  #constant: PreparedRequest | null = null;
+  #message: Message | null = null;
+
+  /** `host` is the URL's host, including the port unless it is the scheme's default. With a `proxy`, requests have the absolute form. */
+  constructor(host: string, proxy: HttpProxy | null = null) {
+    this.#proxy = proxy;
+    this.#host = host;
+  }
+
+  /** Returns null if the request is invalid in HTTP or sets a header that is reserved for the client. */
+  encode(request: PreparedRequest): Message | null {
+    if (request === this.#constant) return this.#message;
+    const { path, body } = request;
+    const common = this.#steps.of(request);
+    if (common === null) return null;
+    if (common.path === path && common.body === body) {
+      // A request that is encoded twice is probably constant, so it is converted to a buffer and cached.
+      if (common.message !== null && typeof common.message.head !== "string") return common.message;
+      common.message = inBytes(messageOf(common, path, body));
+      this.#constant = request;
+      this.#message = common.message;
+      return common.message;
+    }
+    if (!IS_PATH.test(path)) return null;
+    const message = messageOf(common, path, body);
+    if (message === null) return null;
+    common.path = path;
+    common.body = body;
+    common.message = message;
+    return message;
+  }
+
+  #compose(request: PreparedRequest): StepParts | null {
+    const { method, headers } = request;
+    if (!IS_TOKEN.test(method)) return null;
+    const closesAfter = closesAfterResponse(request);
+    let host = this.#host;
+    let closes = closesAfter;
+    let connection: string | null = null;
+    let contentLength = -1;
+    const authorization = this.#proxy?.authorization ?? null;
+    let fields = authorization === null ? "" : `proxy-authorization: ${authorization}\r\n`;
+    const sent = withUserAgent(headers, request.http);
+    for (let i = 0; i + 1 < sent.length; i += 2) {
+      const name = sent[i]!;
+      const value = sent[i + 1]!;
+      const key = keyOf(name) ?? (passesHeader(request, name) ? name : null);
+      if (key === null || !HEADER_VALUE_PATTERN.test(value)) return null;
+      if (key === "host") host = value;
+      else if (key === "connection") {
+        const options = listOf(value);
+        if (options.some((option) => option !== "close" && option !== "keep-alive")) {
+          if (request.http?.passesHeaders !== true) return null;
+          connection = value;
+        }
+        closes ||= options.includes("close");
+      } else if (key === "content-length") {
+        if (!/^\d{1,15}$/.test(value)) return null;
+        contentLength = Number(value);
+      } else {
+        fields += `${name}: ${value}\r\n`;
+      }
+    }
+    if (connection !== null && closesAfter) connection += ", close";
+    connection ??= closes ? "close" : "keep-alive";
+    const after = ` HTTP/1.1\r\nhost: ${host}\r\nconnection: ${connection}\r\n${fields}`;
+    return {
+      method,
+      headers,
+      closesAfter,
+      before: this.#proxy === null ? `${method} ` : `${method} http://${this.#host}`,
+      after,
+      closes,
+      contentLength,
+      path: null,
+      body: null,
+      message: null,
+    };
+  }
+}
+
+const MAX_KNOWN_NAMES = 1000;
+/** A step with a variable in a header composes its headers for each request, but their names stay the same. */
+const keys = new Map<string, string>();
+
+/** Returns a header's name in lower case, or null if the header may not be sent. */
+function keyOf(name: string): string | null {
+  const known = keys.get(name);
+  if (known !== undefined) return known;
+  const key = name.toLowerCase();
+  if (!IS_TOKEN.test(name) || UNSENDABLE_HEADERS.has(key)) return null;
+  if (keys.size < MAX_KNOWN_NAMES) keys.set(name, key);
+  return key;
+}
+
+/** Builds the request. Returns null if the step's `content-length` header does not match the body. */
+function messageOf(common: StepParts, path: string, body: Body | null): Message | null {
+  const { before, after, closes, contentLength, method } = common;
+  const length = sizeOf(body);
+  if (contentLength >= 0 && contentLength !== length) return null;
+  const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
+  const head = `${before}${path}${after}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
+  const sizeBytes = head.length + length;
+  // If the body has as many bytes as characters, it is ASCII and can go into the same write as the headers.
+  if (typeof body === "string" && length === body.length) return { head: head + body, body: null, sizeBytes, closes };
+  return { head, body: length === 0 ? null : piecesOf(body), sizeBytes, closes };
+}
+
+function inBytes(message: Message | null): Message | null {
+  if (message === null || typeof message.head !== "string") return message;
+  return { ...message, head: Buffer.from(message.head, "latin1") };
+}

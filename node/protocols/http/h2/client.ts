@@ -1,0 +1,65 @@
+// Implements the built-in HTTP/2 client. It keeps a connection pool per origin, one timer for all timeouts and one
+// buffer for all reads.
+
+import { Deadlines } from "../../../engine/base/deadlines.ts";
+import type { Call, Driver, HttpOptions, Sink } from "../../../engine/base/driver.ts";
+import type { TargetGuard } from "../../../engine/base/guard.ts";
+import type { OpenCount } from "../../../engine/base/open-count.ts";
+import type { Route } from "../../../engine/base/socket.ts";
+import { Unsent } from "../../../engine/base/unsent-exchange.ts";
+import { UserPools } from "../../../engine/base/user-pools.ts";
+import { IdleReaper } from "../idle-reaper.ts";
+import { READ_BYTES } from "../limits.ts";
+import { Pools } from "../pools.ts";
+import { unsendable } from "../unsendable.ts";
+import { Http2Call } from "./call.ts";
+import type { Http2Request } from "./duplex.ts";
+import { Origin } from "./origin.ts";
+
+export class Http2Client implements Driver {
+  readonly #guard: TargetGuard;
+  readonly #count: OpenCount;
+  readonly #origins: Pools<Origin>;
+  readonly #deadlines = new Deadlines();
+  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
+  /** All connections can share this buffer, because each read is fully processed before the next one starts. */
+  readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
+
+  constructor(guard: TargetGuard, count: OpenCount, users = new UserPools()) {
+    this.#guard = guard;
+    this.#count = count;
+    this.#origins = new Pools(
+      users,
+      ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
+      (url, route, http) => this.#createOrigin(url, route, http),
+    );
+  }
+
+  send(request: Http2Request, sink: Sink, nowMs?: number): Call {
+    const origin = this.#origins.of(request, sink);
+    if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
+    const message = request.duplex === undefined ? origin.encoder.encode(request) : origin.encoder.encodeHead(request);
+    if (message === null) return new Unsent(unsendable(request, true), sink);
+    const call = new Http2Call(request, message, sink, this.#deadlines, nowMs);
+    origin.send(call);
+    return call;
+  }
+
+  close(): void {
+    for (const origin of this.#origins.all()) origin.close();
+    this.#origins.clear();
+    this.#idleReaper.stop();
+  }
+
+  #createOrigin(url: string, route: Route, { streams = 1, version }: HttpOptions): Origin {
+    return new Origin(new URL(url), {
+      guard: this.#guard,
+      count: this.#count,
+      idleReaper: this.#idleReaper,
+      readBuffer: this.#readBuffer,
+      route,
+      streams,
+      protocols: version === "auto" ? ["h2", "http/1.1"] : ["h2"],
+    });
+  }
+}

@@ -1,0 +1,57 @@
+// Sends requests with the built-in HTTP/2 client. With `version: auto`, it falls back to HTTP/1.1 for targets that
+// decline HTTP/2.
+
+import type { Call, Driver, PreparedRequest, Sink } from "../../../engine/base/driver.ts";
+import type { TargetGuard } from "../../../engine/base/guard.ts";
+import type { Network } from "../../../engine/base/network.ts";
+import type { OpenCount } from "../../../engine/base/open-count.ts";
+import type { UserPools } from "../../../engine/base/user-pools.ts";
+import { MAX_POOLS } from "../limits.ts";
+import { hostHeaderOf } from "../virtual-host.ts";
+import { Http2Client } from "./client.ts";
+import { NegotiatedCall } from "./negotiation.ts";
+
+/** The `host` headers for which each origin has declined HTTP/2. Sites at one address may differ in that. */
+type Declined = Map<string, Set<string | null>>;
+
+export class Http2Driver implements Driver {
+  readonly #client: Http2Client;
+  /** The HTTP/1.1 driver for targets that decline HTTP/2. It is shared, so this driver does not close it. */
+  readonly #http1: Driver;
+  readonly #declined: Declined = new Map();
+  readonly #declinedByNetwork = new WeakMap<Network, Declined>();
+
+  constructor(guard: TargetGuard, count: OpenCount, http1: Driver, users?: UserPools) {
+    this.#client = new Http2Client(guard, count, users);
+    this.#http1 = http1;
+  }
+
+  send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
+    if (request.http?.version !== "auto") return this.#client.send(request, sink, nowMs);
+    const { origin, network } = request;
+    // Without TLS there is no ALPN to negotiate a version, so `auto` means HTTP/1.1.
+    if (!origin.startsWith("https:")) return this.#http1.send(request, sink, nowMs);
+    const host = hostHeaderOf(request.headers);
+    // Other settings may lead to another server.
+    const declined = network === undefined ? this.#declined : this.#declinedIn(network);
+    if (declined.get(origin)?.has(host) === true) return this.#http1.send(request, sink, nowMs);
+    return new NegotiatedCall(this.#client, this.#http1, () => onDeclined(declined, origin, host), request, sink);
+  }
+
+  close(): void {
+    this.#declined.clear();
+    this.#client.close();
+  }
+
+  #declinedIn(network: Network): Declined {
+    let declined = this.#declinedByNetwork.get(network);
+    if (declined === undefined) this.#declinedByNetwork.set(network, (declined = new Map()));
+    return declined;
+  }
+}
+
+function onDeclined(declined: Declined, origin: string, host: string | null): void {
+  const hosts = declined.get(origin) ?? new Set<string | null>();
+  if (hosts.size >= MAX_POOLS) hosts.clear();
+  declined.set(origin, hosts.add(host));
+}

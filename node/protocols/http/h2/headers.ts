@@ -1,0 +1,66 @@
+// Validates and interprets HTTP/2 response headers and trailers (RFC 9113, 8.1 to 8.3).
+
+import { HEADER_VALUE_PATTERN } from "../../../plan/syntax/headers.ts";
+import { listOf } from "../grammar.ts";
+
+export interface ResponseHeaders {
+  readonly status: number;
+  /** The value of `content-length`, or -1 if the header is absent. */
+  readonly contentLength: number;
+  /** The header names and values, alternating, without the pseudo-headers. */
+  readonly fields: readonly string[];
+}
+
+/** Matches a header name, which must be lower case in HTTP/2. */
+const IS_NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
+const IS_STATUS = /^[1-9]\d\d$/;
+const SWITCHING_PROTOCOLS = 101;
+/** These connection-specific headers of HTTP/1.1 are forbidden in HTTP/2 (RFC 9113, 8.2.2). */
+const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
+  "connection",
+  "proxy-connection",
+  "keep-alive",
+  "transfer-encoding",
+  "upgrade",
+]);
+
+/** Returns null if the fields are not valid response headers. */
+export function parseResponseHeaders(fields: readonly string[]): ResponseHeaders | null {
+  if (fields[0] !== ":status" || !IS_STATUS.test(fields[1]!)) return null;
+  const rest = fields.slice(2);
+  const status = Number(fields[1]);
+  if (!areRegular(rest) || status === SWITCHING_PROTOCOLS) return null;
+  const contentLength = contentLengthOf(rest);
+  return contentLength === null ? null : { status, contentLength, fields: rest };
+}
+
+/**
+ * Returns true if all fields are valid and none is a pseudo-header. Whitespace around a value is tolerated although RFC
+ * 9113, 8.2.1 forbids it, because servers pass on configured values as they are and other clients accept them.
+ */
+export function areRegular(fields: readonly string[]): boolean {
+  for (let i = 0; i < fields.length; i += 2) {
+    const name = fields[i]!;
+    const value = fields[i + 1]!;
+    if (!IS_NAME.test(name) || !HEADER_VALUE_PATTERN.test(value) || CONNECTION_HEADERS.has(name)) return false;
+  }
+  return true;
+}
+
+/**
+ * Returns the content length, -1 if there is none, or null if it is invalid. Identical repeated values count as one
+ * (RFC 9110, 8.6).
+ */
+function contentLengthOf(fields: readonly string[]): number | null {
+  let found = -1;
+  for (let i = 0; i < fields.length; i += 2) {
+    if (fields[i] !== "content-length") continue;
+    for (const value of listOf(fields[i + 1]!)) {
+      const length = /^\d+$/.test(value) ? Number(value) : Number.NaN;
+      if (!Number.isSafeInteger(length) || (found >= 0 && length !== found)) return null;
+      found = length;
+    }
+    if (found < 0) return null;
+  }
+  return found;
+}

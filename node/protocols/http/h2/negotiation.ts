@@ -1,0 +1,73 @@
+// Implements `version: auto`: a request uses HTTP/2 if the target selects it by ALPN, and HTTP/1.1 otherwise.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../../engine/base/driver.ts";
+import { LastExchange } from "../last-exchange.ts";
+
+const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
+
+/** Presents up to two attempts as one exchange. The time spent on a declined HTTP/2 attempt counts as blocked time. */
+export class NegotiatedCall extends LastExchange implements Call, Sink {
+  readonly #http1: Driver;
+  readonly #onDeclined: () => void;
+  readonly #request: PreparedRequest;
+  readonly #sink: Sink;
+  #call: Call | null = null;
+  #isDeclined = false;
+
+  constructor(http2: Driver, http1: Driver, onDeclined: () => void, request: PreparedRequest, sink: Sink) {
+    super();
+    this.#http1 = http1;
+    this.#onDeclined = onDeclined;
+    this.#request = request;
+    this.#sink = sink;
+    this.#send(http2, request);
+  }
+
+  override get setup(): Setup | null {
+    // Even if the HTTP/1.1 connection was already open, the declined HTTP/2 attempt took time that must be reported.
+    const setup = this.last?.setup ?? (this.#isDeclined ? NO_SETUP : null);
+    if (setup === null) return null;
+    return { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
+  }
+
+  get vu(): number | undefined {
+    return this.#sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.#sink.scenarioKey;
+  }
+
+  onSettled(exchange: Exchange): void {
+    this.#call = null;
+    this.last = exchange;
+    if (this.#isDeclined || exchange.error !== "version") return this.#sink.onSettled(this);
+    this.#isDeclined = true;
+    this.#onDeclined();
+    if (!this.#sink.mayBegin()) return this.#sink.onDeferred();
+    const timeoutMs = Math.max(1, Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs()));
+    this.#send(this.#http1, { ...this.#request, timeoutMs });
+  }
+
+  mayBegin(): boolean {
+    return this.#sink.mayBegin();
+  }
+
+  onDeferred(): void {
+    this.#sink.onDeferred();
+  }
+
+  abort(): Exchange {
+    if (this.#call !== null) this.last = this.#call.abort();
+    this.#call = null;
+    return this;
+  }
+
+  #send(driver: Driver, request: PreparedRequest): void {
+    const before = this.last;
+    const call = driver.send(request, this);
+    // The call is only kept if it did not already settle inside `send`.
+    if (this.last === before) this.#call = call;
+  }
+}

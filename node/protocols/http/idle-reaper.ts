@@ -1,0 +1,83 @@
+// Closes idle connections, a few at a time, with one timer for all connections of a client.
+
+import type { Bagged } from "../../engine/base/bag.ts";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { IdleTracker } from "./idle-timeout.ts";
+import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts";
+
+/** The part of a connection that the idle reaper needs. */
+export interface ReapableConnection extends Bagged {
+  /** The number of requests that the connection carries. */
+  readonly load: number;
+  /** The reaper sets this mark when a scan finds the connection idle, and assigning a request clears it. */
+  wasIdle: boolean;
+  readonly idle: Pick<IdleTracker, "isWanted">;
+  /** Closes the connection. This does nothing if the connection is already closed. */
+  close(): void;
+}
+
+/** A connection pool. It reuses the most recently used connection first, so that surplus connections stay idle. */
+export interface Pool {
+  /** Returns all open connections, whether idle or busy. */
+  connections(): readonly ReapableConnection[];
+  /** Drops the pool's references to closed connections. */
+  prune(): void;
+}
+
+/**
+ * Closes the surplus connections that a burst of concurrent requests leaves behind. Each scan marks the idle
+ * connections and closes those still marked from the previous scan, so the only cost per request is clearing a mark.
+ */
+export class IdleReaper {
+  readonly #pools: () => Iterable<Pool>;
+  #toClose: ReapableConnection[] = [];
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(pools: () => Iterable<Pool>) {
+    this.#pools = pools;
+  }
+
+  /** Starts the periodic scan if it is not running. Clients call this whenever they open a connection. */
+  watch(): void {
+    this.#timer ??= this.#schedule(IDLE_SCAN_MS);
+  }
+
+  /** Stops scanning when the client is closed. */
+  stop(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#toClose = [];
+  }
+
+  /** Schedules the next tick. The timer is unreferenced, because the connections keep the process alive. */
+  #schedule(ms: number): NodeJS.Timeout {
+    return setTimeout(() => this.#tick(), ms).unref();
+  }
+
+  #tick(): void {
+    this.#timer = null;
+    if (this.#toClose.length === 0) this.#scan();
+    for (const connection of this.#toClose.splice(-MAX_CLOSES_PER_TICK)) if (connection.wasIdle) connection.close();
+    if (this.#toClose.length > 0) {
+      this.#timer = this.#schedule(CLOSING_TICK_MS);
+      return;
+    }
+    let areOpen = false;
+    for (const pool of this.#pools()) {
+      pool.prune();
+      areOpen ||= pool.connections().length > 0;
+    }
+    if (areOpen) this.watch();
+  }
+
+  #scan(): void {
+    const nowMs = monotonicMs();
+    for (const pool of this.#pools()) {
+      for (const connection of pool.connections()) {
+        if (connection.load > 0) continue;
+        if (!connection.wasIdle) connection.wasIdle = true;
+        else if (!connection.idle.isWanted(nowMs)) this.#toClose.push(connection);
+      }
+    }
+  }
+}

@@ -1,0 +1,172 @@
+// Keeps requests off connections that the target is about to close for being idle, and recognises a request that was
+// lost to such a close all the same.
+
+import { type ErrorDetail, IDLE_CLOSE } from "../../engine/base/error-details.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import {
+  IDLE_CLOSE_SLACK_MS,
+  MAX_IDLE_MARGIN_MS,
+  MAX_ROUND_TRIP_MS,
+  MIN_IDLE_MS,
+  MIN_OUTLIVED_MS,
+  RESET_MEMORY_MS,
+} from "./limits.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** What the connections of one pool have shown about the target's idle timeout. */
+export class IdleTimeout {
+  /** The shortest idle time after which the target has closed a connection, unless that was disproved since. */
+  learntMs = NEVER;
+  /** The longest idle time that a connection is known to have survived. */
+  survivedMs = 0;
+  /** The shortest TCP handshake or wait for a response, which is an upper bound on the round-trip time. */
+  roundTripMs = MAX_ROUND_TRIP_MS;
+  /** The time at which a request was last lost to a close that idleness does not explain. */
+  resetMs = -NEVER;
+  /**
+   * A connection that is left open although it is too old to be used. A restart of the target looks like an idle
+   * timeout too, and would otherwise make the pool open needless connections for the rest of the run.
+   */
+  witness: IdleTracker | null = null;
+
+  /** Returns the idle time from which a connection is not used, if the target closes it after `timeoutMs`. */
+  limitOf(timeoutMs: number): number {
+    return timeoutMs - Math.min(MAX_IDLE_MARGIN_MS, timeoutMs / 4 + this.roundTripMs);
+  }
+
+  /** Discards the learnt timeout if a connection is still open after this much longer an idle time. */
+  onOpenAfter(idleMs: number): void {
+    if (!isClearlyLonger(idleMs, this.learntMs)) return;
+    this.learntMs = NEVER;
+    this.survivedMs = Math.max(this.survivedMs, idleMs);
+    this.witness = null;
+  }
+
+  onClosedAfter(idleMs: number): void {
+    this.learntMs = Math.min(this.learntMs, idleMs);
+    this.survivedMs = Math.min(this.survivedMs, idleMs);
+  }
+}
+
+function isClearlyLonger(idleMs: number, thanMs: number): boolean {
+  return idleMs > thanMs + Math.max(MIN_OUTLIVED_MS, thanMs / 4);
+}
+
+const BUSY = 0;
+const IDLE = 1;
+/** A request has been written to the connection after it was idle, and no byte of a response has arrived. */
+const WOKEN = 2;
+const CLOSED = 3;
+
+/** Follows one connection in and out of idleness. All times are monotonic milliseconds. */
+export class IdleTracker {
+  readonly #timeout: IdleTimeout;
+  #state = BUSY;
+  #sinceMs = 0;
+  #wokenMs = 0;
+  /** The timeout in the target's last `keep-alive` header. */
+  #announcedMs = NEVER;
+  /** The `idleTimeout` of the last request's scenario, or 0 if it has none. */
+  #plannedMs = 0;
+
+  constructor(timeout: IdleTimeout) {
+    this.#timeout = timeout;
+  }
+
+  onConnected(handshakeMs: number): void {
+    this.#timeout.roundTripMs = Math.min(this.#timeout.roundTripMs, handshakeMs);
+  }
+
+  onWritten(nowMs: number, plannedMs = 0): void {
+    this.#plannedMs = plannedMs;
+    if (this.#state !== IDLE) return;
+    this.#state = WOKEN;
+    this.#wokenMs = nowMs;
+  }
+
+  /** Called when a response begins, with the time since its request was written. */
+  onResponse(waitedMs: number): void {
+    if (waitedMs > 0 && waitedMs < this.#timeout.roundTripMs) this.#timeout.roundTripMs = waitedMs;
+    if (this.#state !== WOKEN) return;
+    this.#state = BUSY;
+    const idleMs = this.#wokenMs - this.#sinceMs;
+    if (idleMs > this.#timeout.survivedMs) this.#timeout.survivedMs = idleMs;
+  }
+
+  /** Called when the last request has left the connection. `keepAliveSeconds` is -1 if no timeout was announced. */
+  onIdle(nowMs: number, keepAliveSeconds = -1): void {
+    if (this.#state === CLOSED) return;
+    this.#state = IDLE;
+    this.#sinceMs = nowMs;
+    if (keepAliveSeconds >= 0) this.#announcedMs = keepAliveSeconds * 1000;
+  }
+
+  /** Called when the connection is closed, and after `onLost` if the target closed it. */
+  onClosed(): void {
+    this.#state = CLOSED;
+    if (this.#timeout.witness === this) this.#timeout.witness = null;
+  }
+
+  /** Returns true if the plan asks for the connection to stay open at this time. */
+  isWanted(nowMs: number): boolean {
+    return nowMs - this.#sinceMs < this.#plannedMs;
+  }
+
+  /** Returns false if the connection has been idle for too long to carry a request with this `idleTimeout`. */
+  isFresh(nowMs: number, plannedMs = NEVER): boolean {
+    if (this.#state !== IDLE) return true;
+    const timeout = this.#timeout;
+    const idleMs = Math.max(0, nowMs - this.#sinceMs);
+    if (idleMs >= plannedMs || idleMs >= timeout.limitOf(this.#announcedMs)) return false;
+    if (idleMs < timeout.limitOf(timeout.learntMs)) return true;
+    timeout.onOpenAfter(nowMs - (timeout.witness ?? this).#sinceMs);
+    return timeout.learntMs === NEVER;
+  }
+
+  /** Returns true if this connection, which is not fresh, is to stay open and show when the target really closes it. */
+  becomesWitness(): boolean {
+    if (this.#state !== IDLE || this.#timeout.learntMs === NEVER) return false;
+    return (this.#timeout.witness ??= this) === this;
+  }
+
+  /** Learns from a close by the target, and returns the kind of error for the requests that were in flight. */
+  onLost(kind: ErrorKind, nowMs: number): ErrorKind {
+    const state = this.#state;
+    const timeout = this.#timeout;
+    if (kind !== "reset" || state === CLOSED) return kind;
+    if (state === IDLE) {
+      const idleMs = nowMs - this.#sinceMs;
+      if (timeout.witness === this) timeout.onOpenAfter(idleMs);
+      if (idleMs >= MIN_IDLE_MS) timeout.onClosedAfter(idleMs);
+      return kind;
+    }
+    if (state === WOKEN && this.#isIdleClose(nowMs)) {
+      timeout.onClosedAfter(this.#wokenMs - this.#sinceMs);
+      return "idle_close";
+    }
+    timeout.resetMs = nowMs;
+    return kind;
+  }
+
+  /** Works like `onLost`, but takes and returns an error. */
+  errorOnLost(errorDetail: ErrorDetail, nowMs: number): ErrorDetail {
+    return this.onLost(errorDetail.kind, nowMs) === "idle_close" ? IDLE_CLOSE : errorDetail;
+  }
+
+  /** A close that crossed the request arrives within a round trip, and nothing else may speak against the target. */
+  #isIdleClose(nowMs: number): boolean {
+    const { roundTripMs, survivedMs, resetMs } = this.#timeout;
+    const idleMs = this.#wokenMs - this.#sinceMs;
+    const isAtOnce = nowMs - this.#wokenMs <= roundTripMs + IDLE_CLOSE_SLACK_MS;
+    return (
+      idleMs >= MIN_IDLE_MS && isAtOnce && !isClearlyLonger(survivedMs, idleMs) && nowMs - resetMs > RESET_MEMORY_MS
+    );
+  }
+}
+
+/** Returns the timeout that the value of a `keep-alive` header announces, or -1 if it announces none. */
+export function keepAliveSecondsOf(value: string): number {
+  const match = /(?:^|[,;\s])timeout=(\d{1,6})(?:$|[,;\s])/i.exec(value);
+  return match === null ? -1 : Number(match[1]);
+}

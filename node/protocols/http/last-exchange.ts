@@ -1,0 +1,84 @@
+// Defines the base class of an exchange that consists of several requests. It reports the last request's values unless
+// a subclass overrides them.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Exchange, Peer, Setup } from "../../engine/base/driver.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+export abstract class LastExchange implements Exchange {
+  readonly startMs = monotonicMs();
+  /** The most recent request that has ended, or null if none has. */
+  protected last: Exchange | null = null;
+
+  get status(): number {
+    return this.last?.status ?? 0;
+  }
+
+  get error(): ErrorKind | null {
+    return this.last?.error ?? null;
+  }
+
+  abstract get setup(): Setup | null | undefined;
+
+  get writtenMs(): number {
+    return this.last?.writtenMs ?? 0;
+  }
+
+  get firstByteMs(): number {
+    return this.last?.firstByteMs ?? 0;
+  }
+
+  get endMs(): number {
+    return this.last?.endMs ?? this.startMs;
+  }
+
+  get bytesSent(): number {
+    return this.last?.bytesSent ?? 0;
+  }
+
+  get bytesReceived(): number {
+    return this.last?.bytesReceived ?? 0;
+  }
+
+  get body(): Buffer {
+    return this.last?.body ?? NO_BODY;
+  }
+
+  get peer(): Peer | null {
+    return this.last?.peer ?? null;
+  }
+
+  get errorCode(): string | undefined {
+    return this.last?.errorCode;
+  }
+
+  get resetCode(): number | undefined {
+    return this.last?.resetCode;
+  }
+
+  statusLine(): string {
+    return this.last?.statusLine?.() ?? "";
+  }
+
+  reason(): string {
+    return this.last?.reason() ?? "no response";
+  }
+
+  sample(): Buffer {
+    return this.last?.sample() ?? NO_BODY;
+  }
+
+  headers(): readonly string[] {
+    return this.last?.headers?.() ?? [];
+  }
+
+  header(name: string): string | null {
+    return this.last?.header(name) ?? null;
+  }
+
+  values(name: string): readonly string[] {
+    return this.last?.values?.(name) ?? [];
+  }
+}

@@ -1,0 +1,105 @@
+// Finds the connection pool for a request. Requests share a pool if they have the same origin, TLS server name and
+// connection settings, unless each VU is to have its own.
+
+import type { HttpOptions, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import type { Network } from "../../engine/base/network.ts";
+import type { Route } from "../../engine/base/socket.ts";
+import type { Divisible, UserPools } from "../../engine/base/user-pools.ts";
+import type { Pool } from "./idle-reaper.ts";
+import { MAX_POOLS } from "./limits.ts";
+import { hostHeaderOf, serverNameOf } from "./virtual-host.ts";
+
+const NO_OPTIONS: HttpOptions = {};
+
+/** Finds a pool by options, origin and `host` header as they are written, so that a request builds no key. */
+type Index<P> = WeakMap<HttpOptions, Map<string, Map<string | null, P>>>;
+
+export class Pools<P extends Pool & Divisible<P>> {
+  readonly #users: UserPools;
+  readonly #variantOf: (http: HttpOptions) => string;
+  readonly #create: (origin: string, route: Route, http: HttpOptions) => P;
+  readonly #pools = new Map<string, P>();
+  /** This index is for requests without a network. Each network has one of its own. */
+  #index: Index<P> = new WeakMap();
+  #networkIndexes = new WeakMap<Network, Index<P>>();
+  /** Most requests use the pool of the one before them, and then need no lookup. */
+  #latest: { origin: string; http: HttpOptions; host: string | null; network: Network | undefined; shared: P } | null =
+    null;
+  #sweepAtSize = MAX_POOLS;
+
+  /** `variantOf` returns a text that differs between options whose requests cannot share connections. */
+  constructor(
+    users: UserPools,
+    variantOf: (http: HttpOptions) => string,
+    create: (origin: string, route: Route, http: HttpOptions) => P,
+  ) {
+    this.#users = users;
+    this.#variantOf = variantOf;
+    this.#create = create;
+  }
+
+  of(request: PreparedRequest, sink: Sink): P {
+    const { origin, http = NO_OPTIONS, network } = request;
+    // Without TLS a connection is not tied to a name. The fifth character tells "https:" from "http:".
+    const host = origin[4] === "s" ? hostHeaderOf(request.headers) : null;
+    let latest = this.#latest;
+    if (
+      latest === null ||
+      latest.origin !== origin ||
+      latest.http !== http ||
+      latest.host !== host ||
+      latest.network !== network
+    ) {
+      const found = this.#indexOf(network).get(http)?.get(origin)?.get(host) ?? this.#add(request, http, host);
+      latest = this.#latest = { origin, http, host, network, shared: found };
+    }
+    const { shared } = latest;
+    const { pool = "shared" } = http;
+    return pool === "shared" ? shared : this.#users.of(shared, sink, pool === "per-iteration");
+  }
+
+  /** Returns the shared pools. Each of them also lists the connections of the VUs' pools that were made from it. */
+  all(): Iterable<P> {
+    return this.#pools.values();
+  }
+
+  clear(): void {
+    this.#pools.clear();
+    this.#clearIndexes();
+  }
+
+  #indexOf(network: Network | undefined): Index<P> {
+    if (network === undefined) return this.#index;
+    let index = this.#networkIndexes.get(network);
+    if (index === undefined) this.#networkIndexes.set(network, (index = new WeakMap()));
+    return index;
+  }
+
+  #add(request: PreparedRequest, http: HttpOptions, host: string | null): P {
+    const { origin, network } = request;
+    if (this.#pools.size >= this.#sweepAtSize) this.#sweep();
+    const serverName = serverNameOf(request);
+    const key = `${origin} ${serverName ?? ""} ${this.#variantOf(http)} ${network?.key ?? ""}`;
+    const pool = this.#pools.get(key) ?? this.#create(origin, { serverName, network }, http);
+    this.#pools.set(key, pool);
+    const index = this.#indexOf(network);
+    const byOrigin = index.get(http) ?? new Map<string, Map<string | null, P>>();
+    const byHost = byOrigin.get(origin) ?? new Map<string | null, P>();
+    if (byHost.size >= this.#sweepAtSize) byHost.clear();
+    index.set(http, byOrigin.set(origin, byHost.set(host, pool)));
+    return pool;
+  }
+
+  /** Drops the pools without connections, because a `host` header with a variable can name any number of sites. */
+  #sweep(): void {
+    for (const [key, pool] of this.#pools) if (pool.connections().length === 0) this.#pools.delete(key);
+    this.#clearIndexes();
+    this.#sweepAtSize = Math.max(MAX_POOLS, 2 * this.#pools.size);
+  }
+
+  #clearIndexes(): void {
+    this.#latest = null;
+    this.#index = new WeakMap();
+    this.#networkIndexes = new WeakMap();
+  }
+}

@@ -1,0 +1,172 @@
+// Adds browser behaviour to a request: it sends and stores cookies, follows redirects and answers challenges.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import { LastExchange } from "./last-exchange.ts";
+import { isRedirect, redirected } from "./redirect.ts";
+import { siteUrlOf } from "./virtual-host.ts";
+
+const OUT_OF_TIME = timedOut("following redirects");
+const HELD_BACK = errorDetail("other", "redirect not followed because the agent's lease had lapsed");
+
+/** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
+export class RedirectChain extends LastExchange implements Call, Sink {
+  readonly #driver: Driver;
+  readonly #sink: Sink;
+  #request: PreparedRequest;
+  #call: Call | null = null;
+  /** The latest request as it was sent, with its cookies. */
+  #sent: PreparedRequest | null = null;
+  #errorDetail: ErrorDetail | null = null;
+  #sentBefore = 0;
+  #receivedBefore = 0;
+  #followed = 0;
+  /** The `authorization` with which the latest request answers a challenge. It holds for that request only. */
+  #answer: string | null = null;
+  #isFirst = true;
+  #isOver = false;
+
+  constructor(driver: Driver, request: PreparedRequest, sink: Sink) {
+    super();
+    this.#driver = driver;
+    this.#sink = sink;
+    this.#request = { ...request, keepHeaders: true };
+    this.#send();
+  }
+
+  override get error(): ErrorKind | null {
+    return this.#errorDetail?.kind ?? super.error;
+  }
+
+  override reason(): string {
+    return this.#errorDetail?.reason ?? super.reason();
+  }
+
+  /** The origin of the latest request, which a redirect may have changed. */
+  get origin(): string {
+    return this.#request.origin;
+  }
+
+  /** Returns the setup phases of the last request. The time spent on earlier requests counts as blocked time. */
+  override get setup(): Setup | null | undefined {
+    const last = this.last;
+    if (last === null || this.#isFirst || last.setup === undefined) return last?.setup;
+    const { blockedMs = 0, connectingMs = 0, tlsMs = 0 } = last.setup ?? {};
+    return { blockedMs: blockedMs + last.startMs - this.startMs, connectingMs, tlsMs };
+  }
+
+  override get bytesSent(): number {
+    return this.#sentBefore + super.bytesSent;
+  }
+
+  override get bytesReceived(): number {
+    return this.#receivedBefore + super.bytesReceived;
+  }
+
+  get vu(): number | undefined {
+    return this.#sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.#sink.scenarioKey;
+  }
+
+  onSettled(exchange: Exchange): void {
+    if (this.#isOver) return;
+    this.#take(exchange);
+    this.#sink.onHop?.(this.#sent!, exchange);
+    const next = exchange.error === null ? this.#next(exchange) : null;
+    if (next === null) return this.#finish();
+    if ("reason" in next) return this.#finish(next);
+    const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
+    if (remainingMs <= 0) return this.#finish(OUT_OF_TIME);
+    // If the next request cannot be sent now, it is not sent later, so the page that was asked for never arrives.
+    if (!this.#sink.mayBegin()) return this.#finish(HELD_BACK);
+    if (this.#answer === null) this.#followed++;
+    this.#isFirst = false;
+    this.#request = next;
+    this.#send(remainingMs);
+  }
+
+  mayBegin(): boolean {
+    return this.#sink.mayBegin();
+  }
+
+  onDeferred(): void {
+    if (this.#isOver) return;
+    if (this.last !== null) return this.#finish(HELD_BACK);
+    this.#isOver = true;
+    this.#sink.onDeferred();
+  }
+
+  abort(): Exchange {
+    if (!this.#isOver) {
+      this.#isOver = true;
+      if (this.#call !== null) this.#take(this.#call.abort());
+    }
+    return this;
+  }
+
+  #send(timeoutMs = this.#request.timeoutMs): void {
+    const request = this.#request;
+    const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
+    const headers = cookie === null ? request.headers : withCookie(request.headers, cookie);
+    const before = this.last;
+    this.#call = null;
+    const unsigned = {
+      ...request,
+      headers: this.#answer === null ? headers : [...headers, "authorization", this.#answer],
+      timeoutMs,
+    };
+    this.#sent = request.signer?.sign(unsigned) ?? unsigned;
+    const call = this.#driver.send(this.#sent, this);
+    // The call is only kept if it did not already settle inside `send`.
+    if (this.last === before) this.#call = call;
+  }
+
+  #take(exchange: Exchange): void {
+    if (this.last !== null) {
+      this.#sentBefore += this.last.bytesSent;
+      this.#receivedBefore += this.last.bytesReceived;
+    }
+    this.last = exchange;
+    this.#call = null;
+    const { cookies } = this.#request;
+    if (cookies === undefined || exchange.status === 0) return;
+    const values = exchange.values?.("set-cookie") ?? [];
+    if (values.length > 0) cookies.store(siteUrlOf(this.#request), values);
+  }
+
+  #next(exchange: Exchange): PreparedRequest | ErrorDetail | null {
+    const { signer } = this.#request;
+    // A second 401 means that the credentials are wrong, and is the result.
+    const isChallenge = signer !== undefined && exchange.status === 401 && this.#answer === null;
+    this.#answer = isChallenge ? signer.answer(this.#request, exchange.values?.("www-authenticate") ?? []) : null;
+    if (this.#answer !== null) return this.#request;
+    const redirects = this.#request.http?.redirects;
+    if (redirects === undefined || !isRedirect(exchange)) return null;
+    if (this.#followed >= redirects.max)
+      return errorDetail("protocol", `too many redirects (more than ${redirects.max})`);
+    return redirected(this.#request, exchange, redirects.origins);
+  }
+
+  #finish(cause: ErrorDetail | null = null): void {
+    this.#errorDetail = cause;
+    this.#isOver = true;
+    this.#sink.onSettled(this);
+  }
+}
+
+/** Adds the jar's cookies after the step's own, because all cookies must share one header (RFC 6265, 5.4). */
+function withCookie(headers: readonly string[], cookie: string): string[] {
+  const all = [...headers];
+  for (let i = 0; i + 1 < all.length; i += 2) {
+    if (all[i]!.toLowerCase() !== "cookie") continue;
+    all[i + 1] += `; ${cookie}`;
+    return all;
+  }
+  all.push("cookie", cookie);
+  return all;
+}

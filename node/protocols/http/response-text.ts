@@ -1,0 +1,42 @@
+// Explains a complete response that counts as a failure: it gives the reason for its status and a sample of its body.
+
+import type { Exchange } from "../../engine/base/driver.ts";
+import { PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
+import { decompressedStart } from "./content-coding.ts";
+import { SAMPLE_BYTES } from "./limits.ts";
+
+const BAD_REQUEST = 400;
+/** From this status on, the start of the body is kept even if the step reads no bodies. */
+export const FIRST_SAMPLED_STATUS = 400;
+
+/** nginx, Go and Apache answer plain HTTP on a TLS port with status 400 and these words. */
+const SAYS_TLS_PORT = /plain HTTP request was sent to HTTPS port|HTTP request to an HTTPS server|plain HTTP to an SSL/;
+const SEARCHED_BYTES = 512;
+
+let phrases: Readonly<Record<number, string | undefined>> | undefined;
+
+/** Returns the standard reason phrase. The target's own phrase is not used, because it may differ every time. */
+export function reasonOfStatus(status: number, bodyStart: Buffer): string {
+  if (status === 0) return "no response";
+  // The module is loaded by the first failure, because the built-in clients have no other use for it.
+  phrases ??= process.getBuiltinModule("node:http").STATUS_CODES;
+  const phrase = phrases[status] ?? "Nonstandard Status";
+  return status === BAD_REQUEST && saysTlsPort(bodyStart) ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
+}
+
+/** Returns true if the start of a response says that plain text was sent to a TLS port. */
+export function saysTlsPort(bytes: Buffer): boolean {
+  return SAYS_TLS_PORT.test(bytes.toString("latin1", 0, SEARCHED_BYTES));
+}
+
+/** Returns `start` with as much of the next piece of a body as a sample needs. The bytes are copied. */
+export function extendedStart(start: Buffer, bytes: Buffer, from: number, to: number): Buffer {
+  const length = Math.min(SAMPLE_BYTES, start.length + to - from);
+  return length === start.length ? start : Buffer.concat([start, bytes.subarray(from, to)], length);
+}
+
+/** Returns the decompressed start of a body, of which `bytes` may be only the first part. */
+export function sampleOf(bytes: Buffer, response: Pick<Exchange, "header">): Buffer {
+  if (bytes.length === 0) return bytes;
+  return decompressedStart(bytes, response.header("content-encoding")).subarray(0, SAMPLE_BYTES);
+}

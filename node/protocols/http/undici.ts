@@ -1,0 +1,418 @@
+// Sends HTTP/1.1 requests with undici. Each in-flight request has its own undici client and thus its own connection,
+// and the most recently used one is reused first.
+
+import { createRequire } from "node:module";
+import type { Socket } from "node:net";
+import type { buildConnector, Client, Dispatcher } from "undici";
+import type { Renewable } from "../../engine/base/address-book.ts";
+import { Bag } from "../../engine/base/bag.ts";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Call, Driver, Exchange, Peer, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import { CLOSED, closedDuring, type ErrorDetail, TIMED_OUT } from "../../engine/base/error-details.ts";
+import type { TargetGuard } from "../../engine/base/guard.ts";
+import { classify, errorOf, RequestError } from "../../engine/base/outcome.ts";
+import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../engine/base/request-body.ts";
+import {
+  type Endpoint,
+  endpointOf,
+  openingTimeoutOf,
+  openSocket,
+  peerOf,
+  type Route,
+} from "../../engine/base/socket.ts";
+import { Unsent } from "../../engine/base/unsent-exchange.ts";
+import { UserPools } from "../../engine/base/user-pools.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import { KeptBody, sizeErrorOf } from "./body.ts";
+import { ConnectTimings } from "./connect-timings.ts";
+import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
+import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
+import { Pools } from "./pools.ts";
+import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
+import { closesAfterResponse, StepCache } from "./step-cache.ts";
+import { withUserAgent } from "./user-agent.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+const undici = createRequire(import.meta.url)("undici") as typeof import("undici");
+
+/** Response headers in the form in which undici delivers them. */
+type Headers = Readonly<Record<string, string | string[] | undefined>>;
+const NO_HEADERS: Headers = {};
+
+/**
+ * undici's own idle timer is set to the longest delay, so that connections close by the rules of the built-in client.
+ */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export class UndiciDriver implements Driver {
+  readonly #origins: Pools<Origin>;
+  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
+  readonly #steps = new StepCache((request) => ({
+    method: request.method,
+    headers: request.headers,
+    closesAfter: closesAfterResponse(request),
+    sent: withUserAgent(request.headers, request.http),
+  }));
+
+  constructor(guard: TargetGuard, users = new UserPools()) {
+    this.#origins = new Pools(
+      users,
+      () => "",
+      (url, route) => new Origin(url, route, guard, this.#idleReaper),
+    );
+  }
+
+  send(request: PreparedRequest, sink: Sink): Call {
+    const origin = this.#origins.of(request, sink);
+    if (origin.endpoint.refusal !== null) return new Unsent(origin.endpoint.refusal, sink);
+    const startMs = monotonicMs();
+    const connection = origin.take(startMs, request.http?.idleTimeoutMs);
+    connection.load = 1;
+    connection.wasIdle = false;
+    return new UndiciCall(connection, request, this.#steps.of(request)!.sent, sink, startMs);
+  }
+
+  close(): void {
+    for (const origin of this.#origins.all()) origin.close();
+    this.#origins.clear();
+    this.#idleReaper.stop();
+  }
+}
+
+/** The connections to one origin (scheme, host and port) under one TLS server name. */
+class Origin implements Pool {
+  readonly url: string;
+  readonly endpoint: Endpoint;
+  readonly idleTimeout: IdleTimeout;
+  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  readonly open: Bag<Connection>;
+  /** The connections of a VU's pool. It is null in the shared pool. */
+  readonly own: Set<Connection> | null;
+  /** The idle connections. Closed ones are removed lazily. */
+  free: Connection[] = [];
+  readonly #idleReaper: IdleReaper;
+  /** The last `keep-alive` header is kept with its timeout, because a target sends the same one every time. */
+  #keepAlive = "";
+  #keepAliveSeconds = -1;
+
+  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  constructor(url: string, route: Route, guard: TargetGuard, idleReaper: IdleReaper, shared: Origin | null = null) {
+    this.url = url;
+    this.endpoint = shared?.endpoint ?? endpointOf(new URL(url), guard, () => this.connections(), route);
+    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
+    this.open = shared?.open ?? new Bag();
+    this.own = shared === null ? null : new Set();
+    this.#idleReaper = idleReaper;
+  }
+
+  forUser(): Origin {
+    return new Origin(this.url, {}, this.endpoint.guard, this.#idleReaper, this);
+  }
+
+  close(): void {
+    for (const connection of this.own ?? this.open.all()) connection.close();
+  }
+
+  /** Returns the most recently used connection that is still fresh, or a new one. */
+  take(nowMs: number, idleTimeoutMs: number | undefined): Connection {
+    for (let connection = this.free.pop(); connection !== undefined; connection = this.free.pop()) {
+      if (connection.bagIndex < 0) continue;
+      if (connection.idle.isFresh(nowMs, idleTimeoutMs)) return connection;
+      if (!connection.idle.becomesWitness()) connection.close();
+    }
+    const connection = new Connection(this);
+    this.open.add(connection);
+    this.own?.add(connection);
+    this.#idleReaper.watch();
+    return connection;
+  }
+
+  keepAliveSecondsIn(headers: Headers): number {
+    const value = headers["keep-alive"];
+    if (typeof value !== "string") return -1;
+    if (value !== this.#keepAlive) this.#keepAliveSeconds = keepAliveSecondsOf((this.#keepAlive = value));
+    return this.#keepAliveSeconds;
+  }
+
+  connections(): readonly Connection[] {
+    return this.open.all();
+  }
+
+  prune(): void {
+    this.free = this.free.filter(({ bagIndex }) => bagIndex >= 0);
+  }
+}
+
+/** An undici client with its current socket, whose counters give the bytes sent and received. */
+class Connection implements ReapableConnection, Renewable {
+  load = 0;
+  wasIdle = false;
+  bagIndex = -1;
+  socket: Socket | null = null;
+  peer: Peer | null = null;
+  /** undici opens another socket when it has closed one, and each socket has an idle time of its own. */
+  idle: IdleTracker;
+  readonly client: Client;
+  readonly origin: Origin;
+  #isRetired = false;
+
+  constructor(origin: Origin) {
+    this.origin = origin;
+    this.idle = new IdleTracker(origin.idleTimeout);
+    this.client = new undici.Client(origin.url, {
+      pipelining: 1,
+      // By default undici negotiates HTTP/2, which is slower here and is not what the plan specifies.
+      allowH2: false,
+      // The request's own timeout covers all phases.
+      headersTimeout: 0,
+      bodyTimeout: 0,
+      keepAliveTimeout: MAX_TIMER_MS,
+      keepAliveMaxTimeout: MAX_TIMER_MS,
+      keepAliveTimeoutThreshold: 0,
+      connect: (_options, callback) => this.#connect(callback),
+    });
+  }
+
+  get address(): string | undefined {
+    return this.socket?.remoteAddress;
+  }
+
+  renew(): void {
+    this.#isRetired = true;
+    if (this.load === 0) this.close();
+  }
+
+  /** Returns the connection to the pool after a response with these headers. */
+  release(nowMs: number, headers: Headers): void {
+    if (this.bagIndex < 0) return;
+    if (this.#isRetired) return this.close();
+    this.load = 0;
+    this.idle.onIdle(nowMs, this.origin.keepAliveSecondsIn(headers));
+    this.origin.free.push(this);
+  }
+
+  /** Closes a connection that is surplus or in an unknown state. The next request opens a new one if needed. */
+  close(): void {
+    if (!this.origin.open.delete(this)) return;
+    this.origin.own?.delete(this);
+    this.idle.onClosed();
+    this.client.destroy().catch(() => {
+      // This only fails if the client is already destroyed, which is the desired state.
+    });
+    // undici does not know a socket that is still connecting.
+    this.socket?.destroy();
+  }
+
+  #connect(callback: buildConnector.Callback): void {
+    const { endpoint, idleTimeout } = this.origin;
+    const socket = (this.socket = openSocket(endpoint, null));
+    this.idle.onClosed();
+    const idle = (this.idle = new IdleTracker(idleTimeout));
+    let isOpen = false;
+    const timings = new ConnectTimings(socket, endpoint.isTls, () => {
+      isOpen = true;
+      this.peer = peerOf(socket, endpoint.isTls, "HTTP/1.1");
+      idle.onConnected(timings.handshakeMs);
+      callback(null, socket);
+    });
+    const onLost = (kind: ErrorKind): void => {
+      if (this.load > 0 || this.socket !== socket) return;
+      idle.onLost(kind, monotonicMs());
+      this.close();
+    };
+    socket.once("end", () => onLost("reset"));
+    socket.once("close", () => {
+      // A request in flight still needs the tracker, because undici reports its loss after this listener.
+      if (this.load === 0) idle.onClosed();
+    });
+    socket.on("error", (error) => (isOpen ? onLost(classify(error)) : callback(error, null)));
+  }
+}
+
+/** An in-flight request, which also acts as undici's dispatch handler. */
+class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
+  status = 0;
+  error: ErrorKind | null = null;
+  readonly startMs: number;
+  writtenMs = 0;
+  firstByteMs = 0;
+  endMs = 0;
+  bytesSent = 0;
+  bytesReceived = 0;
+  #headers: Headers = NO_HEADERS;
+  readonly #body: KeptBody | null;
+  /** The first bytes of an error response whose body is not kept. */
+  #start: Buffer = NO_BODY;
+  #errorDetail: ErrorDetail | null = null;
+  #sentBefore = 0;
+  #receivedBefore = 0;
+  #settled = false;
+  /** True once `dispatch` has returned, so a request that starts later has had to wait for its connection. */
+  #deferred = false;
+  readonly #idleTimeoutMs: number | undefined;
+  readonly #connection: Connection;
+  readonly #sink: Sink;
+  readonly #timer: NodeJS.Timeout;
+
+  constructor(
+    connection: Connection,
+    request: PreparedRequest,
+    headers: readonly string[],
+    sink: Sink,
+    startMs: number,
+  ) {
+    this.startMs = startMs;
+    this.#idleTimeoutMs = request.http?.idleTimeoutMs;
+    this.#connection = connection;
+    this.#sink = sink;
+    this.#body = request.keepBody ? new KeptBody() : null;
+    this.#timer = setTimeout(timeOut, request.timeoutMs, this);
+    connection.client.dispatch(dispatchOptionsOf(request, headers, connection.origin), this);
+    this.#deferred = true;
+  }
+
+  get peer(): Peer | null {
+    return this.#connection.peer;
+  }
+
+  get body(): Buffer {
+    return this.#body === null ? NO_BODY : this.#body.bytes();
+  }
+
+  get errorCode(): string | undefined {
+    return this.#errorDetail?.errorCode;
+  }
+
+  reason(): string {
+    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+  }
+
+  sample(): Buffer {
+    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+  }
+
+  headers(): string[] {
+    return Object.keys(this.#headers).flatMap((name) => this.values(name).flatMap((value) => [name, value]));
+  }
+
+  header(name: string): string | null {
+    const values = this.values(name);
+    return values.length === 0 ? null : values.join(", ");
+  }
+
+  values(name: string): readonly string[] {
+    const value = this.#headers[name];
+    return value === undefined ? [] : typeof value === "string" ? [value] : value;
+  }
+
+  abort(): Exchange {
+    this.#end(null);
+    return this;
+  }
+
+  expire(): void {
+    if (this.writtenMs > 0) return this.#fail(this.firstByteMs > 0 ? TIMED_OUT.reading : TIMED_OUT.waiting);
+    const { socket } = this.#connection;
+    this.#fail(socket === null ? TIMED_OUT.connecting : (openingTimeoutOf(socket) ?? TIMED_OUT.sending));
+  }
+
+  /** Fails the request and notifies the sink. */
+  #fail(errorDetail: ErrorDetail): void {
+    if (this.#settled) return;
+    this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail;
+    this.#end(errorDetail.kind);
+    this.#sink.onSettled(this);
+  }
+
+  onRequestStart(controller: Dispatcher.DispatchController): void {
+    const { socket } = this.#connection;
+    if (this.#settled || socket === null) return;
+    if (this.#deferred && !this.#sink.mayBegin()) {
+      this.#settle();
+      controller.abort(new RequestError("other", "held back"));
+      this.#connection.close();
+      this.#sink.onDeferred();
+      return;
+    }
+    this.#sentBefore = socket.bytesWritten;
+    this.#receivedBefore = socket.bytesRead;
+  }
+
+  onRequestSent(): void {
+    this.writtenMs = monotonicMs();
+    this.#connection.idle.onWritten(this.writtenMs, this.#idleTimeoutMs);
+  }
+
+  onResponseStarted(): void {
+    this.firstByteMs = monotonicMs();
+    this.#connection.idle.onResponse(this.firstByteMs - this.writtenMs);
+  }
+
+  onResponseStart(_controller: unknown, status: number, headers: Headers): void {
+    // Interim (1xx) responses precede the final response and are ignored.
+    if (status < 200) return;
+    this.status = status;
+    this.#headers = headers;
+  }
+
+  onResponseData(_controller: unknown, chunk: Buffer): void {
+    if (this.#settled) return;
+    if (this.#body === null && this.status >= FIRST_SAMPLED_STATUS) {
+      this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
+    }
+    const isTaken = this.#body === null || this.#body.append(chunk, 0, chunk.length);
+    if (!isTaken) this.#fail(sizeErrorOf(this.#body));
+  }
+
+  onResponseEnd(): void {
+    if (this.#settled) return;
+    this.#settle();
+    this.#connection.release(this.endMs, this.#headers);
+    this.#sink.onSettled(this);
+  }
+
+  onResponseError(_controller: unknown, error: Error): void {
+    if (!this.#settled) this.#fail(this.#connection.idle.errorOnLost(errorOf(error), monotonicMs()));
+  }
+
+  #end(kind: ErrorKind | null): void {
+    if (this.#settled) return;
+    this.error = kind;
+    this.#settle();
+    this.#connection.close();
+  }
+
+  #settle(): void {
+    this.#settled = true;
+    this.endMs = monotonicMs();
+    clearTimeout(this.#timer);
+    this.#body?.release();
+    const { socket } = this.#connection;
+    if (socket === null || this.writtenMs === 0) return;
+    this.bytesSent = socket.bytesWritten - this.#sentBefore;
+    this.bytesReceived = socket.bytesRead - this.#receivedBefore;
+  }
+}
+
+function dispatchOptionsOf(
+  { method, path, body }: PreparedRequest,
+  sent: readonly string[],
+  { url, endpoint: { forwardingProxy: proxy } }: Origin,
+): Dispatcher.DispatchOptions {
+  const authorization = proxy?.authorization ?? null;
+  const headers = authorization === null ? (sent as string[]) : [...sent, "proxy-authorization", authorization];
+  const target = proxy === null ? path : url + path;
+  if (body === null || typeof body === "string" || (body instanceof Uint8Array && body.length <= SLICE_BYTES))
+    return { method, path: target, body, headers };
+  // undici cannot measure an iterable, and would send it in chunked encoding.
+  const hasLength = headers.some((name, i) => i % 2 === 0 && name.toLowerCase() === "content-length");
+  const length = hasLength ? [] : ["content-length", String(sizeOf(body))];
+  // undici takes any iterable, although its types do not say so.
+  const slices = slicesOf(piecesOf(body)) as unknown as Uint8Array;
+  return { method, path: target, body: slices, headers: [...headers, ...length] };
+}
+
+function timeOut(call: UndiciCall): void {
+  call.expire();
+}

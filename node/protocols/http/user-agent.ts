@@ -1,0 +1,17 @@
+// Defines the `user-agent` that a request carries unless its step sets one.
+
+import { readFileSync } from "node:fs";
+import type { HttpOptions } from "../../engine/base/driver.ts";
+
+const PACKAGE = new URL("../../../package.json", import.meta.url);
+
+export const USER_AGENT = `loadswarm/${(JSON.parse(readFileSync(PACKAGE, "utf8")) as { version: string }).version}`;
+
+/** Returns alternating header names and values that include a `user-agent`. Clients cache the result for each step. */
+export function withUserAgent(headers: readonly string[], http?: HttpOptions): readonly string[] {
+  if (http?.addsUserAgent === false) return headers;
+  for (let i = 0; i < headers.length; i += 2) {
+    if (headers[i]!.length === 10 && headers[i]!.toLowerCase() === "user-agent") return headers;
+  }
+  return [...headers, "user-agent", USER_AGENT];
+}

@@ -1,0 +1,32 @@
+// Interprets a step's `host` header. It names the site that is meant, while the URL says which address is dialled.
+
+import { isIP } from "node:net";
+import type { PreparedRequest } from "../../engine/base/driver.ts";
+
+/** Returns the value of the `host` header, or null if there is none. */
+export function hostHeaderOf(headers: readonly string[]): string | null {
+  for (let i = headers.length - 2; i >= 0; i -= 2) {
+    const name = headers[i]!;
+    if (name.length === 4 && name.toLowerCase() === "host") return headers[i + 1]!;
+  }
+  return null;
+}
+
+/** Returns the URL of a request as the target sees it. A `host` header that is no valid host does not change it. */
+export function siteUrlOf({ origin, path, headers }: Pick<PreparedRequest, "origin" | "path" | "headers">): URL {
+  const url = new URL(origin + path);
+  const host = hostHeaderOf(headers)?.trim();
+  if (host === undefined || host === "" || /[/\\?#@]/.test(host)) return url;
+  return URL.parse(`${url.protocol}//${host}${path}`) ?? url;
+}
+
+/**
+ * Returns the name that the `host` header selects for SNI and certificate verification. Returns null if the URL's host
+ * applies, which includes a header with an IP address, because SNI cannot carry one (RFC 6066, 3).
+ */
+export function serverNameOf({ origin, headers }: PreparedRequest): string | null {
+  if (!origin.startsWith("https:") || hostHeaderOf(headers) === null) return null;
+  const { hostname } = siteUrlOf({ origin, path: "/", headers });
+  const isAddress = hostname.startsWith("[") || isIP(hostname) !== 0;
+  return isAddress || hostname === new URL(origin).hostname ? null : hostname;
+}

@@ -1,0 +1,210 @@
+// Keeps one client's connections to the brokers of a Kafka cluster, and knows which broker leads which partition.
+// The library's producer and consumer dial whatever a broker advertises, so only its connections and requests are used.
+
+import type { LookupAddress } from "node:dns";
+import { type Socket, isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ConnectionOptions, SASLOptions, metadataV7 as Metadata } from "@platformatic/kafka";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { PreparedRequest } from "../../engine/base/driver.ts";
+import { type Address, authorityOf, mapped } from "../../engine/base/hosts.ts";
+import { RequestError } from "../../engine/base/outcome.ts";
+import type { Endpoint } from "../../engine/base/socket.ts";
+import { tlsOptionsOf } from "../broker/tls.ts";
+import { codeOf, kafkaErrorOf } from "./errors.ts";
+import { bindSource, Connection } from "./library.ts";
+import { apiOf, negotiate } from "./versions.ts";
+
+/** The step's own timeout ends a request. The library's only notices a broker that has stopped answering a subscriber. */
+const MIN_REQUEST_TIMEOUT_MS = 30_000;
+const TIMEOUT_MARGIN_MS = 1000;
+/** Leaders are looked up again after this time, as in the Java client, so that new partitions get their share. */
+const MAX_METADATA_AGE_MS = 300_000;
+/** A client remembers the leaders of this many topics, and beyond that asks again. */
+const MAX_TOPICS = 1_000;
+/** A broker that creates a topic on first use calls it unknown for a moment, so a new client asks several times. */
+const CREATION_ATTEMPTS = 10;
+const CREATION_PAUSE_MS = 100;
+
+export const NO_LEADER = new RequestError("refused", "LEADER_NOT_AVAILABLE: the partition has no leader");
+const ENDED = new RequestError("reset", "the client has closed");
+
+export interface Leader extends Address {
+  /** The address as `host:port`, which identifies the connection. */
+  readonly key: string;
+}
+
+/** The leader of each partition, by its number. A partition has none while one is being elected. */
+export type Leaders = readonly (Leader | undefined)[];
+
+export interface ClusterEvents {
+  onSocket(socket: Socket): void;
+  onSecure(tlsMs: number): void;
+  /** `isLast` is true if the client has no other connection. */
+  onSocketClosed(socket: Socket, isLast: boolean): void;
+}
+
+function saslOf({
+  username,
+  password,
+  token,
+  mechanism = "PLAIN",
+}: Readonly<Record<string, string>>): SASLOptions | null {
+  if (token !== undefined) return { mechanism: "OAUTHBEARER", token };
+  return username === undefined ? null : ({ mechanism, username, password } as SASLOptions);
+}
+
+/** The library rejects a whole response if one partition has no leader, but the other partitions can still be used. */
+function usablePartOf(error: Error & { response?: Metadata.MetadataResponse }): Metadata.MetadataResponse {
+  if (error.response?.topics[0]?.errorCode !== 0) throw error;
+  return error.response;
+}
+
+export class Cluster {
+  readonly #endpoint: Endpoint;
+  readonly #events: ClusterEvents;
+  readonly #clientId: string;
+  readonly #options: ConnectionOptions;
+  readonly #connections = new Map<string, Connection>();
+  readonly #topics = new Map<string, { readonly leaders: Leaders; readonly untilMs: number }>();
+  #attemptsLeft = CREATION_ATTEMPTS;
+  #isClosed = false;
+
+  constructor(endpoint: Endpoint, { message, timeoutMs }: PreparedRequest, events: ClusterEvents) {
+    this.#endpoint = endpoint;
+    this.#events = events;
+    this.#clientId = message!.values!["clientId"] ?? "loadswarm";
+    const sasl = saslOf(message!.values!);
+    this.#options = {
+      connectTimeout: timeoutMs + TIMEOUT_MARGIN_MS,
+      requestTimeout: Math.max(MIN_REQUEST_TIMEOUT_MS, timeoutMs + TIMEOUT_MARGIN_MS),
+      tlsServerName: false,
+      // A login that expires is renewed before the next request, and so behind the lease gate.
+      ...(sasl === null ? {} : { sasl: { ...sasl, lazyReauthentication: true } }),
+    };
+  }
+
+  /** Connects to the broker that the target names. */
+  async open(origin: string): Promise<void> {
+    const { target, serverName, addresses } = this.#endpoint;
+    await this.#connect(new URL(origin).host, target, serverName, addresses.lookup);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  knownLeaders(topic: string, nowMs: number): Leaders | undefined {
+    const known = this.#topics.get(topic);
+    return known !== undefined && nowMs < known.untilMs ? known.leaders : undefined;
+  }
+
+  forgetLeaders(): void {
+    this.#topics.clear();
+  }
+
+  async findLeaders(topic: string): Promise<Leaders> {
+    const [connection] = this.#connections.values();
+    if (connection === undefined) throw ENDED;
+    try {
+      const { brokers, topics } = await apiOf(connection, "Metadata")
+        .async(connection, [topic], true)
+        .catch(usablePartOf);
+      const byId = new Map(
+        brokers.map(({ nodeId, host, port }) => [nodeId, { host, port, key: authorityOf({ host, port }) }]),
+      );
+      const partitions = topics[0]!.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
+      const leaders = partitions.map(({ leaderId }) => byId.get(leaderId));
+      if (this.#topics.size >= MAX_TOPICS) this.#topics.clear();
+      this.#topics.set(topic, { leaders, untilMs: monotonicMs() + MAX_METADATA_AGE_MS });
+      return leaders;
+    } catch (error) {
+      const isPending = /^(?:UNKNOWN_TOPIC_OR_PARTITION|LEADER_NOT_AVAILABLE)$/.test(codeOf(error) ?? "");
+      if (!isPending || this.#attemptsLeft <= 0) throw error;
+      this.#attemptsLeft--;
+      await sleep(CREATION_PAUSE_MS);
+      return this.findLeaders(topic);
+    }
+  }
+
+  openConnectionTo(leader: Leader | undefined): Connection | undefined {
+    return leader === undefined ? undefined : this.#connections.get(leader.key);
+  }
+
+  /**
+   * An advertised address is treated like a target: `hosts` may replace it, and the allow-list judges the result. A
+   * connection that reads a topic is used for nothing else.
+   */
+  async connectionTo(leader: Leader | undefined, readTopic?: string): Promise<Connection> {
+    if (leader === undefined) throw NO_LEADER;
+    const { guard, network } = this.#endpoint;
+    try {
+      const name = network?.serverName ?? leader.host;
+      const key = readTopic === undefined ? leader.key : `${leader.key} ${readTopic}`;
+      return (
+        this.#connections.get(key) ?? (await this.#connect(key, mapped(network?.hosts, leader), name, guard.lookup))
+      );
+    } catch (error) {
+      // The kind `blocked` would blame the plan's target, which is allowed, and would not show this address.
+      const { kind, reason } = kafkaErrorOf(error);
+      throw new RequestError(kind === "blocked" ? "refused" : kind, `${reason} (advertised broker ${leader.key})`);
+    }
+  }
+
+  /** The library gets only IP addresses that the guard has allowed, so it resolves nothing itself. */
+  async #connect(
+    key: string,
+    { host, port }: Address,
+    name: string,
+    lookup: Endpoint["guard"]["lookup"],
+  ): Promise<Connection> {
+    const found = await new Promise<readonly string[]>((resolve, reject) => {
+      const refusal = this.#endpoint.guard.refusalOfHost(host);
+      if (refusal !== null) return reject(refusal);
+      if (isIP(host) !== 0) return resolve([host]);
+      lookup(host, { all: true }, (error, all) =>
+        error === null ? resolve((all as LookupAddress[]).map(({ address }) => address)) : reject(error),
+      );
+    });
+    const source = this.#endpoint.network?.rules?.nextLocalAddress();
+    const reachable = found.filter((address) => source === undefined || isIP(address) === isIP(source));
+    const addresses = reachable.length > 0 ? reachable : found;
+    for (let i = 0; ; i++) {
+      if (this.#isClosed) throw ENDED;
+      const tls = this.#endpoint.isTls ? { tls: tlsOptionsOf(this.#endpoint, name) } : {};
+      const connection = new Connection(this.#clientId, { ...this.#options, ...tls });
+      // The request that a socket error interrupts reports it.
+      connection.on("error", () => {});
+      const connecting = connection.connect(addresses[i]!, port);
+      const hasReached = this.#watch(key, connection);
+      if (source !== undefined) bindSource(connection, source, addresses[i]!);
+      try {
+        await connecting;
+        await negotiate(connection);
+        this.#connections.set(key, connection);
+        return connection;
+      } catch (error) {
+        connection.socket.destroy();
+        if (hasReached() || i === addresses.length - 1) throw error;
+      }
+    }
+  }
+
+  /** Returns a function that tells whether the socket has connected. */
+  #watch(key: string, connection: Connection): () => boolean {
+    const { socket } = connection;
+    let connectedMs = 0;
+    this.#events.onSocket(socket);
+    socket.once("connect", () => (connectedMs = monotonicMs()));
+    socket.once("secureConnect", () => this.#events.onSecure(monotonicMs() - connectedMs));
+    socket.once("close", () => {
+      const wasOpen = this.#connections.get(key) === connection && this.#connections.delete(key);
+      // The library keeps waiting for a socket that is destroyed while it connects, until it sees this event.
+      if (!wasOpen) connection.emit("close");
+      // Closing the connection is the only way for a broker to refuse a record that asks for no acknowledgement.
+      this.forgetLeaders();
+      this.#events.onSocketClosed(socket, wasOpen && this.#connections.size === 0);
+    });
+    return () => connectedMs > 0;
+  }
+}

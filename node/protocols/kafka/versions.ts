@@ -1,0 +1,53 @@
+// Chooses the version of each request from those that a broker offers. Services that imitate Kafka, such as Azure Event
+// Hubs, lack the later ones, and close the connection of a client that uses them.
+
+import { RequestError } from "../../engine/base/outcome.ts";
+import { type Connection, apis } from "./library.ts";
+
+/** The library gives all versions of a request the same parameters and results. The latest one comes first. */
+const VERSIONS = {
+  Produce: [apis.produceV7, apis.produceV6, apis.produceV5, apis.produceV4, apis.produceV3],
+  Fetch: [
+    apis.fetchV11,
+    apis.fetchV10,
+    apis.fetchV9,
+    apis.fetchV8,
+    apis.fetchV7,
+    apis.fetchV6,
+    apis.fetchV5,
+    apis.fetchV4,
+  ],
+  ListOffsets: [apis.listOffsetsV4, apis.listOffsetsV3, apis.listOffsetsV2, apis.listOffsetsV1],
+  Metadata: [apis.metadataV7, apis.metadataV6, apis.metadataV5, apis.metadataV4],
+} as const;
+
+type Name = keyof typeof VERSIONS;
+type Api<N extends Name> = (typeof VERSIONS)[N][0]["api"];
+
+/** A missing API is an error only once it is needed, because a producer can do without Fetch. */
+const chosen = new WeakMap<Connection, Readonly<Record<string, Api<Name> | string>>>();
+
+/** Each connection asks, because the brokers of a cluster differ while it is being upgraded. */
+export async function negotiate(connection: Connection): Promise<void> {
+  const { apiKeys } = await apis.apiVersionsV0.api.async(connection, "", "");
+  const entries = Object.entries(VERSIONS).map(([name, versions]) => {
+    const ours = versions.map(({ api }) => api);
+    const offer = apiKeys.find(({ apiKey }) => apiKey === ours[0]!.key);
+    const common = offer && ours.find(({ version }) => offer.minVersion <= version && version <= offer.maxVersion);
+    const theirs = offer === undefined ? `no ${name}` : `${name} v${offer.minVersion} to v${offer.maxVersion}`;
+    return [
+      name,
+      common ?? `the broker has ${theirs}, and loadswarm needs one of v${ours.at(-1)!.version} to v${ours[0]!.version}`,
+    ];
+  });
+  chosen.set(connection, Object.fromEntries(entries));
+}
+
+/** The connection can still be used for the other APIs. */
+export class UnsupportedVersion extends RequestError {}
+
+export function apiOf<N extends Name>(connection: Connection, name: N): Api<N> {
+  const api = chosen.get(connection)![name]!;
+  if (typeof api === "string") throw new UnsupportedVersion("refused", `UNSUPPORTED_VERSION: ${api}`);
+  return api as Api<N>;
+}

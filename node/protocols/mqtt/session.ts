@@ -1,0 +1,120 @@
+// Holds a client's side of an MQTT session (MQTT 5, section 4.1), and passes each message to the subscriptions that it
+// was sent for.
+
+import { crc32 } from "node:zlib";
+import type { IPublishPacket } from "mqtt-packet";
+import { SHARED_FILTER, matchesFilter } from "../../plan/syntax/topic-filter.ts";
+import { stampTextOf } from "../socket/stamp.ts";
+
+type Receive = (payload: Uint8Array) => void;
+
+const MAX_PACKET_ID = 65_535;
+const MAX_SUBSCRIPTION_ID = 268_435_455;
+/** This many messages of a kept session wait for their `subscribe` step. Further ones are not counted. */
+const MAX_EARLY_MESSAGES = 10_000;
+/** The copies of a message for overlapping subscriptions look like duplicates if more messages lie between them. */
+const MAX_COPIED_MESSAGES = 10_000;
+
+const NO_PAYLOAD = Buffer.alloc(0);
+
+interface Subscription {
+  readonly filter: string;
+  readonly id: number;
+  readonly receive: Receive;
+}
+
+type Message = Pick<IPublishPacket, "topic" | "payload" | "retain" | "dup" | "properties">;
+
+/** The identifier depends only on the filter, because a kept session may have it from another agent or run. */
+export function subscriptionIdOf(filter: string): number {
+  return (crc32(filter) % MAX_SUBSCRIPTION_ID) + 1;
+}
+
+export class Session {
+  /** The number of the latest packet. A kept session must not repeat one that the broker may still hold. */
+  packetId = 0;
+  /** The client has sent these messages of QoS 2, and the broker has neither completed nor refused them. */
+  incompleteIds: number[] = [];
+  /** True if the broker may have subscriptions that this client has not made. */
+  readonly #isResumed: boolean;
+  /** The latest one comes last. */
+  #subscriptions: Subscription[] = [];
+  /** These messages of QoS 2 were received and are not released yet. The broker may repeat them. */
+  #unreleased: Set<number> | null = null;
+  #early: Message[] = [];
+  /** This counts the copies that have arrived of each stamp that several subscriptions match. */
+  #copies: Map<string, number> | null = null;
+
+  constructor(isResumed: boolean) {
+    this.#isResumed = isResumed;
+  }
+
+  nextPacketId(): number {
+    return (this.packetId = (this.packetId % MAX_PACKET_ID) + 1);
+  }
+
+  subscribe(filter: string, receive: Receive): void {
+    this.unsubscribe(filter);
+    this.#subscriptions.push({ filter, id: subscriptionIdOf(filter), receive });
+    for (const message of this.#early.splice(0)) this.#route(message);
+  }
+
+  unsubscribe(filter: string): void {
+    this.#subscriptions = this.#subscriptions.filter((one) => one.filter !== filter);
+  }
+
+  receive(packet: IPublishPacket): void {
+    if (packet.qos === 2) {
+      if ((this.#unreleased ??= new Set()).has(packet.messageId!)) return;
+      this.#unreleased.add(packet.messageId!);
+    }
+    this.#route(packet);
+  }
+
+  release(packetId: number): void {
+    this.#unreleased?.delete(packetId);
+  }
+
+  complete(packetId: number): void {
+    this.incompleteIds = this.incompleteIds.filter((id) => id !== packetId);
+  }
+
+  #route(message: Message): void {
+    const { topic, retain, properties } = message;
+    const all = this.#subscriptions;
+    // A retained message was published before the subscription, so its stamp would not time the broker.
+    const payload = retain ? NO_PAYLOAD : (message.payload as Buffer);
+    if (all.length === 1 && !this.#isResumed) return all[0]!.receive(payload);
+    const ids = properties?.subscriptionIdentifier;
+    let due = all.filter(({ id, filter }) =>
+      ids === undefined ? matchesFilter(filter, topic) : Array.isArray(ids) ? ids.includes(id) : ids === id,
+    );
+    if (due.length === 0) return this.#keep(message, payload);
+    if (ids === undefined && due.length > 1) due = retain ? due.slice(-1) : this.#dueOfCopy(due, payload, message.dup);
+    for (const { receive } of due) receive(payload);
+  }
+
+  /** A kept session delivers before the steps have subscribed. Only a stamp can show that a message is of this run. */
+  #keep({ topic, properties = {} }: Message, payload: Buffer): void {
+    const stamp = this.#isResumed && this.#early.length < MAX_EARLY_MESSAGES ? stampTextOf(payload) : null;
+    if (stamp !== null) this.#early.push({ topic, payload: Buffer.from(stamp), retain: false, dup: false, properties });
+  }
+
+  /**
+   * Without identifiers, a broker sends either one copy or one for each subscription (MQTT 5, section 3.3.4), and always
+   * a separate one for a shared subscription. The first copy therefore counts for all that are not shared.
+   */
+  #dueOfCopy(matching: Subscription[], payload: Buffer, isResent: boolean): Subscription[] {
+    const stamp = stampTextOf(payload);
+    if (stamp === null) return matching;
+    const copies = (this.#copies ??= new Map());
+    const earlier = copies.get(stamp) ?? 0;
+    if (earlier === 0 && copies.size >= MAX_COPIED_MESSAGES) copies.delete(copies.keys().next().value!);
+    copies.set(stamp, earlier + 1);
+    const shared = matching.filter(({ filter }) => SHARED_FILTER.test(filter));
+    const plain = matching.filter((one) => !shared.includes(one));
+    const turns = [...(plain.length > 0 ? [plain] : []), ...shared.map((one) => [one])];
+    const isDuplicate = earlier >= matching.length || (earlier > 0 && isResent);
+    return isDuplicate ? turns[0]! : (turns[earlier] ?? []);
+  }
+}

@@ -1,0 +1,122 @@
+// Carries the bytes of the NATS library over a socket of ours, so that the library never resolves or dials an address.
+
+import type { Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
+import type { Transport } from "@nats-io/transport-node";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import { CLOSED, errorDetail } from "../../engine/base/error-details.ts";
+import { errorOf } from "../../engine/base/outcome.ts";
+import type { Endpoint } from "../../engine/base/socket.ts";
+import { tlsOptionsOf } from "../broker/tls.ts";
+import type { Done } from "../broker/transport.ts";
+import type { TransportEvents } from "../socket/channel.ts";
+import { openStream } from "../socket/tcp-transport.ts";
+
+/** The server's greeting lists the addresses of its cluster, which take far less than this. */
+const MAX_INFO_CHARS = 256 * 1024;
+
+const NOT_NATS = errorDetail("protocol", "the target did not greet as a NATS server does");
+const MALFORMED = errorDetail("protocol", "malformed NATS message");
+const NEEDS_TLS = errorDetail("tls", "the server requires TLS, so the target must begin with nats+tls://");
+const NO_TLS = errorDetail("tls", "the target does not speak TLS on this port");
+
+/** Opens a socket, reads the server's INFO line, and then starts TLS if the target has it, as NATS prescribes. */
+export function greet(
+  endpoint: Endpoint,
+  events: TransportEvents,
+  onSocket: (socket: Socket) => void,
+  onGreeted: (info: Buffer) => void,
+): void {
+  const plain = openStream({ ...endpoint, isTls: false }, events, () => {});
+  onSocket(plain);
+  let text = "";
+  const onData = (bytes: Buffer): void => {
+    text += bytes.toString("latin1");
+    if (!"INFO ".startsWith(text.slice(0, 5)) || text.length > MAX_INFO_CHARS) return events.onLost(NOT_NATS);
+    if (!text.includes("\r\n")) return;
+    plain.off("data", onData).pause();
+    const needsTls = /"tls_required":\s*true/.test(text);
+    const info = Buffer.from(text, "latin1");
+    if (!endpoint.isTls) return needsTls ? events.onLost(NEEDS_TLS) : onGreeted(info);
+    if (!needsTls && !/"tls_available":\s*true/.test(text)) return events.onLost(NO_TLS);
+    const beganMs = monotonicMs();
+    const secure = connectTls({ ...tlsOptionsOf(endpoint, endpoint.serverName), socket: plain }, () => {
+      events.onSecure(monotonicMs() - beganMs);
+      // Whatever followed the INFO line was not protected by TLS.
+      onGreeted(info.subarray(0, text.indexOf("\r\n") + 2));
+    });
+    secure.on("error", (error) => events.onLost(errorOf(error)));
+    secure.once("close", () => events.onLost(CLOSED));
+    onSocket(secure);
+  };
+  plain.on("data", onData);
+}
+
+export class Wire implements Transport {
+  readonly lang = "nats.js";
+  readonly version = "3";
+  isClosed = false;
+  /** This is called when the operating system has taken the next bytes that the library sends. */
+  onWritten: Done | undefined;
+  readonly #socket: Socket;
+  readonly #events: TransportEvents;
+  readonly #closed = Promise.withResolvers<void>();
+  readonly #chunks: Uint8Array[];
+  #wake = (): void => {};
+
+  constructor(socket: Socket, info: Buffer, events: TransportEvents) {
+    this.#socket = socket;
+    this.#events = events;
+    this.#chunks = [info];
+    socket.on("data", (bytes: Buffer) => {
+      this.#chunks.push(bytes);
+      this.#wake();
+    });
+    // The library stops its timers when it learns that the connection has closed.
+    socket.once("close", () => this.discard()).resume();
+  }
+
+  async connect(): Promise<void> {}
+
+  async *[Symbol.asyncIterator](): AsyncIterableIterator<Uint8Array> {
+    try {
+      while (!this.isClosed) {
+        const chunk = this.#chunks.shift();
+        if (chunk !== undefined) yield chunk;
+        else await new Promise<void>((resolve) => (this.#wake = resolve));
+      }
+    } finally {
+      // The library stops reading an open connection only if it cannot parse what arrives.
+      if (!this.isClosed) this.#events.onLost(MALFORMED);
+    }
+  }
+
+  isEncrypted(): boolean {
+    return "encrypted" in this.#socket;
+  }
+
+  send(frame: Uint8Array): void {
+    const done = this.onWritten;
+    this.onWritten = undefined;
+    if (this.#socket.writable) this.#socket.write(frame, done);
+  }
+
+  async close(): Promise<void> {
+    this.discard();
+  }
+
+  disconnect(): void {
+    this.discard();
+  }
+
+  closed(): Promise<void> {
+    return this.#closed.promise;
+  }
+
+  discard(): void {
+    this.isClosed = true;
+    this.#socket.destroy();
+    this.#wake();
+    this.#closed.resolve();
+  }
+}

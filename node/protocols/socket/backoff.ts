@@ -1,0 +1,35 @@
+// Spaces out the attempts to connect to a target that is down.
+
+import type { ErrorDetail } from "../../engine/base/error-details.ts";
+
+const FIRST_DELAY_MS = 100;
+/** A longer delay spares a target that is down, but more messages fail after it has come back. */
+const MAX_DELAY_MS = 2000;
+
+/** The first failure is retried at once, because targets also close connections for harmless reasons. */
+export class Backoff {
+  #failures = 0;
+  #untilMs = 0;
+  #error: ErrorDetail | null = null;
+
+  /** Returns the latest error if it is too early for another attempt, and otherwise null. Times are monotonic. */
+  errorAt(nowMs: number): ErrorDetail | null {
+    return nowMs < this.#untilMs ? this.#error : null;
+  }
+
+  get untilMs(): number {
+    return this.#untilMs;
+  }
+
+  fail(error: ErrorDetail, nowMs: number): void {
+    const delayMs = this.#failures === 0 ? 0 : Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#failures - 1));
+    this.#failures++;
+    this.#error = error;
+    // The random part keeps all VUs from returning at the same instant.
+    this.#untilMs = nowMs + delayMs * (0.5 + Math.random() / 2);
+  }
+
+  succeed(): void {
+    this.#failures = 0;
+  }
+}

@@ -1,0 +1,67 @@
+// Holds what one VU keeps about one target from one connection to the next.
+
+import { hash } from "node:crypto";
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Sink } from "../../engine/base/driver.ts";
+import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import { Backoff } from "./backoff.ts";
+import { Stream, Subscriber } from "./ledger.ts";
+
+/** A VU that publishes to more topics begins a new stream when it returns to one, which hides a gap just there. */
+const MAX_STREAMS = 1_000;
+
+export class Device {
+  readonly backoff = new Backoff();
+  /** The target reported this error between two messages, so the next message fails with it. */
+  unreported: ErrorDetail | null = null;
+  readonly #poolKey: string;
+  readonly #vu: number;
+  #streams: Map<string, Stream> | null = null;
+  #subscribers: Map<string, Subscriber> | null = null;
+
+  /** The key names the run, the scenario and the target. */
+  constructor(poolKey: string, vu: number) {
+    this.#poolKey = poolKey;
+    this.#vu = vu;
+  }
+
+  /** This client id is the same on any agent that runs the VU. It has 23 characters, the most that every broker takes. */
+  get id(): string {
+    return `loadswarm-${hash("sha256", `${this.#poolKey} ${this.#vu}`, "base64url").slice(0, 13)}`;
+  }
+
+  get isSubscribed(): boolean {
+    return this.#subscribers !== null;
+  }
+
+  streamOf(topic: string, sink: Sink, isOrdered: boolean): Stream {
+    const streams = (this.#streams ??= new Map());
+    let stream = streams.get(topic);
+    if (stream === undefined) {
+      if (streams.size >= MAX_STREAMS) streams.clear();
+      streams.set(topic, (stream = new Stream(sink, isOrdered)));
+    }
+    return stream.use(sink.series);
+  }
+
+  subscriberOf(topic: string, sink: Sink, isShared: boolean, isOrdered: boolean): Subscriber {
+    const subscribers = (this.#subscribers ??= new Map());
+    if (!subscribers.has(topic)) subscribers.set(topic, new Subscriber(sink, isShared, isOrdered));
+    return subscribers.get(topic)!;
+  }
+
+  /** The error is null if the VU closed the connection itself. A timeout has already taken time, so it adds no delay. */
+  onClosed(error: ErrorDetail | null, isReported: boolean): void {
+    for (const subscriber of this.#subscribers?.values() ?? []) subscriber.lose();
+    if (error === null || error.kind === "timeout") return;
+    this.backoff.fail(error, monotonicMs());
+    // Only in this way does a UDP sender learn that nothing listens, or an MQTT client why it was disconnected.
+    if (!isReported && error.kind === "refused") this.unreported = error;
+  }
+
+  /** Ends the subscriptions for good. */
+  leave(): void {
+    for (const subscriber of this.#subscribers?.values() ?? []) subscriber.leave();
+    this.#subscribers = null;
+  }
+}

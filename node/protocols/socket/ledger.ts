@@ -1,0 +1,184 @@
+// Keeps the delivery ledger of one VU: it stamps what the VU publishes, and times and counts what the VU receives.
+// core/summary/delivery.ts adds what only the whole swarm can know.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { DriverSeries, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import { LEDGER_SERIES, STAMP_BYTES, STAMP_MARKER } from "../../plan/syntax/ledger.ts";
+import { Backoff } from "./backoff.ts";
+import { fillerOf } from "./filler.ts";
+import { Sequence } from "./sequence.ts";
+import { STREAM_IDS, type Stamp, readStamp, runTagOf, writeStamp } from "./stamp.ts";
+
+/** A subscriber forgets its oldest stream beyond this number, and then cannot see that stream's next gap. */
+const MAX_STREAMS = 200_000;
+/**
+ * A subscriber remembers this many gaps, which take about 8 MB. Beyond that it forgets old ones, and cannot tell whether
+ * a message from their time is late or a duplicate.
+ */
+const MAX_GAPS = 100_000;
+/**
+ * Where messages may overtake each other, a gap is missing only after this time and twice the longest latency. It
+ * outlasts the time in which a Kafka subscriber finds a new partition.
+ */
+const MIN_GAP_AGE_MS = 5000;
+
+const BLANK = " ".repeat(STAMP_BYTES);
+
+/** `debug` has no swarm time, but it also has only one process. */
+function clockOf({ timing }: Sink): () => number {
+  return timing === undefined ? monotonicMs : () => timing.clock.nowMs() - timing.startAtMs;
+}
+
+function runOf({ scenarioKey = "" }: Sink): number {
+  return runTagOf(scenarioKey.slice(0, scenarioKey.lastIndexOf("/")));
+}
+
+function newStreamId(): number {
+  return Math.floor(Math.random() * STREAM_IDS);
+}
+
+/**
+ * The messages of one VU to one topic. A message that failed gives its sequence number to the next one, so that the
+ * subscribers do not miss it.
+ */
+export class Stream implements Stamp {
+  readonly run: number;
+  stream = newStreamId();
+  sequence = 0;
+  atMs = 0;
+  readonly #nowMs: () => number;
+  readonly #isOrdered: boolean;
+  #series: DriverSeries | undefined;
+  #isConfirmed = true;
+
+  constructor(sink: Sink, isOrdered = true) {
+    this.#isOrdered = isOrdered;
+    this.run = runOf(sink);
+    this.#nowMs = clockOf(sink);
+  }
+
+  /** Notes the step whose message is next. */
+  use(series: DriverSeries | undefined): this {
+    this.#series = series;
+    return this;
+  }
+
+  /** Returns the payload of a request with a stamp of the present time. */
+  stamped({ body, message }: PreparedRequest): Buffer {
+    // Out of order, two messages with one number would look like duplicates, so a new stream begins after a failure.
+    if (!this.#isConfirmed && !this.#isOrdered) [this.stream, this.sequence] = [newStreamId(), 0];
+    this.#isConfirmed = false;
+    this.atMs = this.#nowMs();
+    if (message!.stamp === "start") {
+      const copy = Buffer.from(fillerOf(message!.sizeBytes!));
+      writeStamp(copy, 0, this);
+      return copy;
+    }
+    const text = body as string;
+    const bytes = Buffer.from(text.replace(STAMP_MARKER, BLANK));
+    writeStamp(bytes, Buffer.byteLength(text.slice(0, text.indexOf(STAMP_MARKER))), this);
+    return bytes;
+  }
+
+  confirm(): void {
+    this.#isConfirmed = true;
+    this.sequence++;
+    this.#series?.observe(LEDGER_SERIES.published, this.atMs);
+  }
+}
+
+/** One VU's subscription. It outlasts the connection, so that what the VU missed while it reconnected is counted. */
+export class Subscriber {
+  /** True while the VU's connection has the subscription. */
+  isActive = false;
+  /** Every connection gets the same function for the messages, so a transport may key its position by it. */
+  receiver: ((payload: Uint8Array) => void) | null = null;
+  /** This spaces out the attempts after the broker has refused the subscription. */
+  readonly backoff = new Backoff();
+  readonly #series: DriverSeries | undefined;
+  readonly #run: number;
+  readonly #nowMs: () => number;
+  /** Gaps mean nothing if other subscribers take some of the messages. */
+  readonly #isShared: boolean;
+  readonly #isOrdered: boolean;
+  readonly #streams = new Map<number, Sequence>();
+  #gaps = 0;
+  #maxLatencyMs = 0;
+  #joinedAtMs = Infinity;
+  #lostAtMs: number | null = null;
+
+  constructor(sink: Sink, isShared: boolean, isOrdered = true) {
+    this.#isOrdered = isOrdered;
+    this.#series = sink.series;
+    this.#run = runOf(sink);
+    this.#nowMs = clockOf(sink);
+    this.#isShared = isShared;
+  }
+
+  /** The broker has confirmed the subscription. */
+  confirm(): void {
+    if (this.#lostAtMs === null) this.#series?.observe(LEDGER_SERIES.joined, (this.#joinedAtMs = this.#nowMs()));
+    this.backoff.succeed();
+    this.isActive = true;
+  }
+
+  /** The connection has ended. */
+  lose(): void {
+    if (this.isActive) this.#lostAtMs = this.#nowMs();
+    this.isActive = false;
+  }
+
+  /** The VU will not subscribe again. */
+  leave(): void {
+    this.lose();
+    if (this.#lostAtMs === null) return;
+    this.#series?.observe(LEDGER_SERIES.left, this.#lostAtMs);
+    if (!this.#isOrdered) for (const seen of this.#streams.values()) this.#judge(seen, seen.missing, this.#lostAtMs);
+  }
+
+  /** Counts bytes that arrived while no step was in flight. */
+  countBytes(sizeBytes: number): void {
+    this.#series?.traffic(0, sizeBytes);
+  }
+
+  receive(payload: Uint8Array): void {
+    const series = this.#series;
+    if (series === undefined) return;
+    series.add("messages_received", 1);
+    const stamp = readStamp(payload);
+    if (stamp === null) return;
+    if (stamp.run !== this.#run) return series.add(LEDGER_SERIES.foreign, 1);
+    const nowMs = this.#nowMs();
+    if (!this.#isNew(stamp, nowMs)) return series.add("messages_duplicated", 1);
+    series.add(LEDGER_SERIES.distinct, 1);
+    // The clocks of two agents differ a little, so a quick message may seem to arrive before it was sent.
+    series.observe("message_e2e_latency", Math.max(0, nowMs - stamp.atMs));
+  }
+
+  #isNew({ stream, sequence, atMs }: Stamp, nowMs: number): boolean {
+    this.#maxLatencyMs = Math.max(this.#maxLatencyMs, nowMs - atMs);
+    const seen = this.#streams.get(stream);
+    if (seen === undefined) {
+      if (this.#streams.size >= MAX_STREAMS) {
+        const [id, oldest] = this.#streams.entries().next().value!;
+        this.#streams.delete(id);
+        this.#gaps -= oldest.gaps;
+      }
+      this.#streams.set(stream, new Sequence(sequence, atMs));
+      return true;
+    }
+    const { gaps, missing } = seen;
+    // A subscriber starts on each partition at another moment, so it is not due all that was sent while it joined.
+    const isNew = seen.add(sequence, atMs, this.#isOrdered ? -Infinity : this.#joinedAtMs);
+    this.#judge(seen, missing, nowMs);
+    if (this.#gaps + seen.gaps - gaps > MAX_GAPS) seen.forgetOlderHalf();
+    this.#gaps += seen.gaps - gaps;
+    return isNew;
+  }
+
+  /** Declares the gaps that are old enough missing, and records the change since the stream had `before` missing. */
+  #judge(seen: Sequence, before: number, nowMs: number): void {
+    seen.giveUp(this.#isOrdered ? Infinity : nowMs - Math.max(MIN_GAP_AGE_MS, 2 * this.#maxLatencyMs));
+    if (seen.missing !== before && !this.#isShared) this.#series!.add("messages_missing", seen.missing - before);
+  }
+}

@@ -1,0 +1,200 @@
+// Reads server-sent events or lines from an HTTP response while it arrives, until the step's bound is reached.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import type { SseSettings } from "../../plan/protocols/sse.ts";
+import { LastExchange } from "../http/last-exchange.ts";
+import { EventParser, MAX_EVENT_CHARS, type ServerEvent } from "./event-parser.ts";
+import { LineParser } from "./line-parser.ts";
+
+const EVENT_STREAM = /^text\/event-stream\s*(?:;|$)/i;
+const NO_CONTENT = 204;
+
+const NOT_A_STREAM = errorDetail("protocol", "the response is not text/event-stream");
+const COMPRESSED = errorDetail("protocol", "the event stream is compressed, although that was not accepted");
+const TOO_LARGE = errorDetail("too_large", `the data of events exceeds ${MAX_EVENT_CHARS / 2 ** 20} MiB`);
+const ENDED_EARLY = errorDetail("reset", "the event stream ended before the step's bound");
+const NO_EVENT = timedOut("waiting for the first event");
+const NO_MORE_EVENTS = timedOut("waiting for further events");
+
+export class SseDriver implements Driver {
+  readonly #http: Driver;
+
+  constructor(http: Driver) {
+    this.#http = http;
+  }
+
+  send(request: PreparedRequest, sink: Sink): Call {
+    return new Stream(this.#http, request, sink);
+  }
+
+  /** The connections belong to the driver of HTTP. */
+  close(): void {}
+}
+
+/** The body of this exchange is the data of its last event, and its headers `sse-event` and `sse-id` describe that. */
+class Stream extends LastExchange implements Call, Sink {
+  readonly #sink: Sink;
+  readonly #series: DriverSeries;
+  readonly #settings: SseSettings;
+  readonly #parser: EventParser | LineParser;
+  readonly #call: Call;
+  #timer: NodeJS.Timeout | null = null;
+  #event: ServerEvent | null = null;
+  #eventMs = 0;
+  #matched = 0;
+  /** With `read: all`, this is the data of all events so far. */
+  #all: string | null = null;
+  #errorDetail: ErrorDetail | null = null;
+  #isAccepted = false;
+  #state: "reading" | "complete" | "over" = "reading";
+
+  constructor(http: Driver, request: PreparedRequest, sink: Sink) {
+    super();
+    this.#sink = sink;
+    this.#series = sink.series!;
+    this.#settings = request.message!.settings as SseSettings;
+    const { durationMs, readsLines } = this.#settings;
+    this.#parser = readsLines ? new LineParser() : new EventParser();
+    if (durationMs !== null) this.#timer = setTimeout(() => this.#onDuration(), durationMs);
+    const timeoutMs = request.timeoutMs + (durationMs ?? 0);
+    this.#call = http.send({ ...request, timeoutMs, keepHeaders: true, onBody: this.#read.bind(this) }, this);
+  }
+
+  get vu(): number | undefined {
+    return this.#sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.#sink.scenarioKey;
+  }
+
+  override get setup(): Exchange["setup"] {
+    return this.last?.setup;
+  }
+
+  override get error(): ErrorKind | null {
+    return this.#errorDetail?.kind ?? super.error;
+  }
+
+  override get body(): Buffer {
+    return this.#isAccepted ? Buffer.from(this.#all ?? this.#event?.data ?? "") : super.body;
+  }
+
+  override reason(): string {
+    return this.#errorDetail?.reason ?? super.reason();
+  }
+
+  override sample(): Buffer {
+    return this.#isAccepted ? this.body : super.sample();
+  }
+
+  override header(name: string): string | null {
+    if (name === "sse-event") return this.#event?.type ?? null;
+    return name === "sse-id" ? (this.#event?.id ?? null) : super.header(name);
+  }
+
+  mayBegin(): boolean {
+    return this.#sink.mayBegin();
+  }
+
+  onDeferred(): void {
+    if (this.#end()) this.#sink.onDeferred();
+  }
+
+  onHop(request: PreparedRequest, exchange: Exchange): void {
+    this.#sink.onHop?.(request, exchange);
+  }
+
+  onSettled(exchange: Exchange): void {
+    const isComplete = this.#state === "complete";
+    if (!this.#end()) return;
+    this.last = exchange;
+    if (!isComplete && !this.#takeLastLine(exchange)) this.#errorDetail = this.#errorAtEnd(exchange);
+    this.#sink.onSettled(this);
+  }
+
+  abort(): Exchange {
+    if (this.#end()) this.last = this.#call.abort();
+    return this;
+  }
+
+  /** Returns false if the stream had already ended. */
+  #end(): boolean {
+    if (this.#state === "over") return false;
+    this.#state = "over";
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    return true;
+  }
+
+  /** Returns true if the body ends in a line without a line feed, and that line reaches the step's bound. */
+  #takeLastLine({ error }: Exchange): boolean {
+    if (error !== null || !(this.#parser instanceof LineParser)) return false;
+    return this.#parser.end().some((event) => this.#take(event, monotonicMs()));
+  }
+
+  #errorAtEnd(exchange: Exchange): ErrorDetail | null {
+    const { status, error } = exchange;
+    if (status === 0 || status >= 400) return null;
+    if (error === "timeout") return this.#event === null ? NO_EVENT : NO_MORE_EVENTS;
+    if (error !== null || status === NO_CONTENT) return null;
+    const { events, durationMs } = this.#settings;
+    return flawOf(exchange, this.#settings) ?? (events === null && durationMs === null ? null : ENDED_EARLY);
+  }
+
+  #onDuration(): void {
+    if (!this.#end()) return;
+    const exchange = (this.last = this.#call.abort());
+    if (exchange.status === 0) this.#errorDetail = timedOut("waiting for the response");
+    else if (exchange.status < 400) this.#errorDetail ??= flawOf(exchange, this.#settings);
+    this.#sink.onSettled(this);
+  }
+
+  #read(exchange: Exchange, bytes: Buffer, from: number, to: number): void {
+    if (this.#state !== "reading") return;
+    this.last = exchange;
+    if (!this.#isAccepted) {
+      const flaw = flawOf(exchange, this.#settings);
+      if (flaw !== null) return this.#complete(flaw);
+      this.#isAccepted = true;
+    }
+    const nowMs = monotonicMs();
+    for (const event of this.#parser.read(bytes.subarray(from, to)))
+      if (this.#take(event, nowMs)) return this.#complete(null);
+    if (this.#parser.isTooLarge || (this.#all?.length ?? 0) > MAX_EVENT_CHARS) this.#complete(TOO_LARGE);
+  }
+
+  /** Records an event, and returns true if it reaches the step's bound. */
+  #take(event: ServerEvent, nowMs: number): boolean {
+    const { events, type, readsAll } = this.#settings;
+    const all = this.#all;
+    this.#series.add("sse_events", 1);
+    if (this.#event === null) this.#series.observe("sse_time_to_first_event", nowMs - this.startMs);
+    else this.#series.observe("sse_time_between_events", nowMs - this.#eventMs);
+    this.#event = event;
+    this.#eventMs = nowMs;
+    // The tests of the bound look at this event alone.
+    this.#all = null;
+    const isMatch = events !== null && (type === null || type === event.type) && this.#sink.matches!(this);
+    if (readsAll) this.#all = all === null ? event.data : `${all}\n${event.data}`;
+    return isMatch && ++this.#matched === events;
+  }
+
+  /** The HTTP client is still parsing, and may find the end of the response in the same read, which keeps its connection. */
+  #complete(error: ErrorDetail | null): void {
+    this.#state = "complete";
+    this.#errorDetail = error;
+    queueMicrotask(() => {
+      if (this.#state === "over") return;
+      this.abort();
+      this.#sink.onSettled(this);
+    });
+  }
+}
+
+function flawOf(exchange: Exchange, { readsLines }: SseSettings): ErrorDetail | null {
+  if (!readsLines && !EVENT_STREAM.test(exchange.header("content-type") ?? "")) return NOT_A_STREAM;
+  return (exchange.header("content-encoding") ?? "identity") === "identity" ? null : COMPRESSED;
+}

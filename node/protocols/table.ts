@@ -1,0 +1,48 @@
+// The protocol table: everything that the load engine needs to know about each protocol. The main thread reads it too,
+// so it loads a row and its driver only when asked.
+
+import { createRequire } from "node:module";
+import type { HttpStep, Protocol } from "../plan/types.ts";
+import type { Row, Stub } from "./row.ts";
+
+export type { CompileContext, CompiledSettings, DriverHost, Drivers, ProtocolSettings, Stub } from "./row.ts";
+
+const require = createRequire(import.meta.url);
+
+const HTTP: Row<"http"> = {
+  hasHttpUrl: true,
+  usesCookies: true,
+  compile: (_, { http }) => ({ settingsOf: () => (http === null ? {} : { http }) }),
+  loadDriver({ guard, counts, users }) {
+    const drivers = require("./http/driver.ts") as typeof import("./http/driver.ts");
+    return new drivers.HttpDriver(guard, counts, users);
+  },
+  preload: (driver, { http }) => void driver.clientOf(http),
+  warmUp: (step, stub) => ({ ...step, url: stubUrlOf(step, stub) }),
+};
+
+export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
+  http: () => HTTP,
+  grpc: () => (require("./grpc/row.ts") as typeof import("./grpc/row.ts")).ROW,
+  socket: () => (require("./socket/row.ts") as typeof import("./socket/row.ts")).ROW,
+  mqtt: () => (require("./mqtt/row.ts") as typeof import("./mqtt/row.ts")).ROW,
+  ws: () => (require("./ws/row.ts") as typeof import("./ws/row.ts")).ROW,
+  sse: () => (require("./sse/row.ts") as typeof import("./sse/row.ts")).ROW,
+  nats: () => (require("./nats/row.ts") as typeof import("./nats/row.ts")).ROW,
+  amqp: () => (require("./amqp/row.ts") as typeof import("./amqp/row.ts")).ROW,
+  kafka: () => (require("./kafka/row.ts") as typeof import("./kafka/row.ts")).ROW,
+  redis: () => (require("./redis/row.ts") as typeof import("./redis/row.ts")).ROW,
+};
+
+export function rowOf<P extends Protocol>(protocol: P): Row<P> {
+  return ROWS[protocol]();
+}
+
+/**
+ * Replaces the target in a URL with the stub server's origin. A URL that spells its target differently is left alone
+ * and then fails as "blocked", like any URL outside the plan's targets.
+ */
+function stubUrlOf({ url }: HttpStep, { origin, targets }: Stub): string {
+  const target = targets.find((each) => url.startsWith(each) && /^(?:[/?#]|$)/.test(url.slice(each.length)));
+  return target === undefined ? url : origin + url.slice(target.length);
+}

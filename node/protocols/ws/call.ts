@@ -1,0 +1,150 @@
+// Holds one WebSocket step while it is in flight, and opens a connection for it if there is none.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { Deadlines } from "../../engine/base/deadlines.ts";
+import type { Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
+import type { OpenCount } from "../../engine/base/open-count.ts";
+import type { Endpoint } from "../../engine/base/socket.ts";
+import { HttpCall } from "../http/call.ts";
+import type { ConnectTimings } from "../http/connect-timings.ts";
+import { FIRST_SAMPLED_STATUS, reasonOfStatus } from "../http/response-text.ts";
+import { Connection, type Opener } from "./connection.ts";
+import { Handshake, type Offer } from "./handshake.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+export interface Carrier {
+  /** The call has timed out or was aborted. Returns the error of a timeout. */
+  abandon(): ErrorDetail;
+}
+
+export class WsCall extends HttpCall {
+  readonly sink: Sink;
+  carrier: Carrier | null = null;
+  /** This is set if the call has tried to open a connection. */
+  handshake: Handshake | null = null;
+  /** This is the message that the step has waited for, or the body of a refusal. */
+  received: Buffer = NO_BODY;
+
+  constructor(request: PreparedRequest, sink: Sink, deadlines: Deadlines, startMs: number) {
+    super(request, sink, deadlines, startMs);
+    this.sink = sink;
+  }
+
+  override get body(): Buffer {
+    return this.received;
+  }
+
+  override sample(): Buffer {
+    return this.received;
+  }
+
+  override values(name: string): string[] {
+    return this.handshake?.values(name) ?? [];
+  }
+
+  headers(): readonly string[] {
+    return this.handshake?.headers ?? [];
+  }
+
+  /** Takes over the bytes that the connection has counted since anything last took them. */
+  takeTraffic(connection: Connection): void {
+    this.bytesSent += connection.bytesSent;
+    this.bytesReceived += connection.bytesReceived;
+    connection.bytesSent = connection.bytesReceived = 0;
+  }
+
+  /** Gives the step back to the session, which sends it again once the lease allows that. */
+  defer(): void {
+    if (this.settle(null)) this.sink.onDeferred();
+  }
+
+  override expire(): void {
+    this.fail(this.carrier!.abandon());
+  }
+
+  override abort(): Exchange {
+    if (this.settle(null)) this.carrier?.abandon();
+    return this;
+  }
+}
+
+export interface Destination {
+  readonly endpoint: Endpoint;
+  readonly count: OpenCount;
+}
+
+export interface OpeningOwner {
+  /** The owner gives the connection its listener, and ends the call when it sees fit. */
+  onOpened(connection: Connection): void;
+  /** The call is about to end without a connection. The error is null if the call was only held back. */
+  onNotOpened(error: ErrorDetail | null): void;
+}
+
+/** Carries a call until its connection is open. */
+export class Opening implements Opener, Carrier {
+  readonly #call: WsCall;
+  readonly #owner: OpeningOwner;
+  readonly #head: string;
+  readonly #connection: Connection;
+
+  /** The handshake is that of `request`, which may belong to an earlier step than the call. */
+  static start(call: WsCall, request: PreparedRequest, destination: Destination, owner: OpeningOwner): void {
+    call.handshake = new Handshake(request, request.message!.settings as unknown as Offer);
+    const head = destination.endpoint.refusal ?? call.handshake.encode();
+    if (typeof head === "string") call.carrier = new Opening(call, head, destination, owner);
+    else {
+      owner.onNotOpened(null);
+      call.fail(head);
+    }
+  }
+
+  private constructor(call: WsCall, head: string, { endpoint, count }: Destination, owner: OpeningOwner) {
+    this.#call = call;
+    this.#owner = owner;
+    this.#head = head;
+    this.#connection = new Connection(endpoint, call.handshake!, count, this);
+  }
+
+  onConnected(timings: ConnectTimings): void {
+    const call = this.#call;
+    if (!call.sink.mayBegin()) {
+      this.#connection.destroy();
+      this.#owner.onNotOpened(null);
+      return call.defer();
+    }
+    call.setup = timings.setupOf(call.startMs, monotonicMs());
+    this.#connection.requestUpgrade(this.#head);
+    call.writtenMs = monotonicMs();
+  }
+
+  onOpen(): void {
+    this.#call.status = this.#call.handshake!.status;
+    this.#call.firstByteMs = monotonicMs();
+    this.#call.takeTraffic(this.#connection);
+    this.#owner.onOpened(this.#connection);
+  }
+
+  onNotOpened(error: ErrorDetail | null): void {
+    const call = this.#call;
+    const { status, body } = call.handshake!;
+    const answer = `the WebSocket handshake was answered with ${status} ${reasonOfStatus(status, body)}`;
+    const isErrorStatus = error === null && status >= FIRST_SAMPLED_STATUS;
+    const cause = error ?? errorDetail(isErrorStatus ? "refused" : "protocol", answer);
+    call.takeTraffic(this.#connection);
+    if (error === null) [call.status, call.received, call.firstByteMs] = [status, body, monotonicMs()];
+    this.#owner.onNotOpened(cause);
+    // As with HTTP, an error status is a response, which the step may even expect.
+    if (isErrorStatus) call.succeed(monotonicMs());
+    else call.fail(cause);
+  }
+
+  abandon(): ErrorDetail {
+    const error = this.#connection.openingTimeout;
+    this.#call.takeTraffic(this.#connection);
+    this.#connection.destroy();
+    this.#owner.onNotOpened(this.#call.isSettled ? null : error);
+    return error;
+  }
+}

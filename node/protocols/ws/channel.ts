@@ -1,0 +1,261 @@
+// Runs the steps of a plan that share one VU's WebSocket connection. It opens the connection when a step needs it, and
+// again with backoff after it was lost.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import type { DriverSeries, PreparedRequest } from "../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail, TIMED_OUT, timedOut, withoutValues } from "../../engine/base/error-details.ts";
+import { errorOf } from "../../engine/base/outcome.ts";
+import { startOf } from "../../engine/base/request-body.ts";
+import type { WsSettings } from "../../plan/protocols/ws.ts";
+import { Backoff } from "../socket/backoff.ts";
+import { fillerOf } from "../socket/filler.ts";
+import { type Carrier, type Destination, Opening, type OpeningOwner, type WsCall } from "./call.ts";
+import type { Closure, Connection, ConnectionListener } from "./connection.ts";
+import { CODES } from "./frames.ts";
+import { SWITCHING_PROTOCOLS } from "./handshake.ts";
+import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, STABLE_MS } from "./limits.ts";
+
+/** These add to a step's own settings what follows from its scenario. */
+export type StepSettings = WsSettings & {
+  /** True if some step waits without sending, and so may read a message that arrived before it began. */
+  readonly keepsUnread: boolean;
+  /** A VU without a schedule waits for the backoff, because it would otherwise count errors as fast as it can. */
+  readonly waitsForBackoff: boolean;
+  readonly hasTests: boolean;
+};
+
+const BUSY = errorDetail("other", "not sent: a parallel step is using the same WebSocket connection");
+const NOT_OPEN = errorDetail("other", "not sent: the WebSocket connection is not open");
+const NO_MESSAGE = timedOut("waiting for a message");
+const NO_MATCH = timedOut("waiting for a matching message, although others arrived");
+const NOT_CLOSED = timedOut("waiting for the server's close frame");
+
+export function settingsOf(request: PreparedRequest): StepSettings {
+  return request.message!.settings as StepSettings;
+}
+
+export class Channel implements Carrier, ConnectionListener, OpeningOwner {
+  lastsForVu: boolean;
+  readonly #destinationOf: (request: PreparedRequest) => Destination;
+  /** The handshake is that of this step, and the connection's metrics have its tags. */
+  #opener: PreparedRequest;
+  #series: DriverSeries;
+  readonly #backoff = new Backoff();
+  #timer: NodeJS.Timeout | null = null;
+  #connection: Connection | null = null;
+  #openingMs = 0;
+  /** This ended the connection while no step was running. The next step reports it. */
+  #closure: Closure | null = null;
+  #call: WsCall | null = null;
+  /** The call waits for this many more messages. */
+  #wanted = 0;
+  #hasSkipped = false;
+  #isClosing = false;
+  readonly #unread: Buffer[] = [];
+  #unreadBytes = 0;
+
+  constructor({ request, sink }: WsCall, destinationOf: (request: PreparedRequest) => Destination) {
+    this.lastsForVu = settingsOf(request).keep === "vu";
+    this.#destinationOf = destinationOf;
+    this.#opener = request;
+    this.#series = sink.series!;
+  }
+
+  carry(call: WsCall): void {
+    if (this.#call !== null) return call.fail(BUSY);
+    const { request } = call;
+    const { sends, messages, closeCode, keep } = settingsOf(request);
+    if (keep === "vu") this.lastsForVu = true;
+    // A token in the first step's headers may have changed since the previous iteration.
+    if (request.step === this.#opener.step) this.#opener = request;
+    this.#call = call;
+    this.#wanted = messages;
+    this.#hasSkipped = false;
+    call.carrier = this;
+    if (this.#connection !== null) return this.#act(call);
+    const closure = this.#closure;
+    if (closure === null)
+      return !sends && messages === 0 && closeCode !== null ? this.#fail(NOT_OPEN) : this.#open(call);
+    if (!sends && messages > 0 && this.#readUnread(call) && closeCode === null) return this.#succeed();
+    this.#closure = null;
+    // A step that has nothing left to do but close is content if the server has already done that in the ordinary way.
+    if (!sends && this.#wanted === 0 && closeCode !== null && isOrdinary(closure)) this.#succeed();
+    else this.#fail(errorOfClosure(closure));
+  }
+
+  /** Closes the connection, because its iteration or its VU has ended. */
+  end(): void {
+    this.#leave(CODES.NORMAL);
+  }
+
+  abandon(): ErrorDetail {
+    const call = this.#release();
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+    if (this.#connection === null) return TIMED_OUT.connecting;
+    const isClosing = this.#isClosing;
+    // A late reply would be mistaken for that of the next message.
+    if (isClosing || settingsOf(call.request).sends) this.#leave(CODES.GOING_AWAY);
+    if (isClosing) return NOT_CLOSED;
+    return this.#wanted === 0 ? TIMED_OUT.sending : this.#hasSkipped ? NO_MATCH : NO_MESSAGE;
+  }
+
+  onOpened(connection: Connection): void {
+    const call = this.#call!;
+    connection.listener = this;
+    this.#connection = connection;
+    this.#series.add("ws_sessions", 1);
+    this.#series.observe("ws_connecting", monotonicMs() - this.#openingMs);
+    call.carrier = this;
+    if (!settingsOf(call.request).sends || call.sink.mayBegin()) this.#act(call);
+    else this.#release().defer();
+  }
+
+  onNotOpened(error: ErrorDetail | null): void {
+    this.#call = null;
+    if (error !== null) this.#backoff.fail(error, monotonicMs());
+  }
+
+  onMessage(bytes: Buffer, from: number, to: number): void {
+    const call = this.#call;
+    this.#series.add("ws_msgs_received", 1);
+    if (call !== null && this.#wanted > 0) {
+      if (this.#take(call, bytes, from, to)) this.#finish(call);
+    } else if (settingsOf(this.#opener).keepsUnread) {
+      this.#unread.push(Buffer.copyBytesFrom(bytes, from, to - from));
+      this.#unreadBytes += to - from;
+      while (this.#unread.length > MAX_UNREAD_MESSAGES || (this.#unreadBytes > MAX_UNREAD_BYTES && this.#unread[1]))
+        this.#unreadBytes -= this.#unread.shift()!.length;
+    }
+  }
+
+  onControl(): void {}
+
+  onClosed(closure: Closure): void {
+    const call = this.#call;
+    const error = errorOfClosure(closure);
+    const isAskedFor = this.#isClosing;
+    const nowMs = monotonicMs();
+    if (nowMs - this.#openingMs > STABLE_MS || isAskedFor) this.#backoff.succeed();
+    if (!isAskedFor) this.#backoff.fail(error, nowMs);
+    call?.takeTraffic(this.#connection!);
+    this.#leave(CODES.NORMAL);
+    if (call === null) this.#closure = closure;
+    // Many servers answer a close frame by just closing the socket.
+    else if (isAskedFor && (closure.error === null || closure.error.kind === "reset")) this.#succeed();
+    else this.#fail(error);
+  }
+
+  #open(call: WsCall): void {
+    const nowMs = monotonicMs();
+    const error = this.#backoff.errorAt(nowMs);
+    if (error !== null && !settingsOf(call.request).waitsForBackoff) return this.#fail(error);
+    if (error !== null) {
+      this.#timer = setTimeout(() => this.#open(call), Math.ceil(this.#backoff.untilMs - nowMs));
+      return;
+    }
+    this.#timer = null;
+    this.#openingMs = nowMs;
+    this.#dropUnread();
+    if (settingsOf(call.request).hasHandshake) [this.#opener, this.#series] = [call.request, call.sink.series!];
+    Opening.start(call, this.#opener, this.#destinationOf(this.#opener), this);
+  }
+
+  #act(call: WsCall): void {
+    const { request } = call;
+    if (!settingsOf(request).sends) {
+      if (this.#wanted === 0 || this.#readUnread(call)) this.#finish(call);
+      return;
+    }
+    const { body, message } = request;
+    const isText = body === null || typeof body === "string";
+    const payload = body === null ? fillerOf(message!.sizeBytes!) : typeof body === "string" ? body : bytesOf(body);
+    // What arrived before the message cannot be its reply.
+    if (this.#wanted > 0 && this.#unread.length > 0) this.#dropUnread();
+    this.#connection!.send(payload, isText, this.#wanted > 0 ? undefined : (error) => this.#onWritten(call, error));
+    if (call.handshake === null) call.writtenMs = monotonicMs();
+    call.sink.series!.add("ws_msgs_sent", 1);
+  }
+
+  #onWritten(call: WsCall, error: Error | null | undefined): void {
+    if (this.#call !== call) return;
+    if (error === null || error === undefined) this.#finish(call);
+    else this.onClosed({ code: CODES.ABNORMAL, reason: "", error: errorOf(error) });
+  }
+
+  /** Offers the call the messages that arrived before it began, and returns true if it wants no more. */
+  #readUnread(call: WsCall): boolean {
+    for (let bytes = this.#unread.shift(); bytes !== undefined; bytes = this.#unread.shift()) {
+      this.#unreadBytes -= bytes.length;
+      if (this.#take(call, bytes, 0, bytes.length)) return true;
+    }
+    return false;
+  }
+
+  #dropUnread(): void {
+    this.#unread.length = this.#unreadBytes = 0;
+  }
+
+  /** Offers the call a message, and returns true if it wants no more. */
+  #take(call: WsCall, bytes: Buffer, from: number, to: number): boolean {
+    const { hasTests } = settingsOf(call.request);
+    if (hasTests || call.request.keepBody) call.received = Buffer.copyBytesFrom(bytes, from, to - from);
+    if (hasTests && !call.sink.matches!(call)) {
+      this.#hasSkipped = true;
+      return false;
+    }
+    return --this.#wanted === 0;
+  }
+
+  /** The call has sent and received all that it wants. */
+  #finish(call: WsCall): void {
+    const { closeCode } = settingsOf(call.request);
+    if (closeCode === null) return this.#succeed();
+    this.#isClosing = true;
+    this.#connection!.close(closeCode);
+  }
+
+  #succeed(): void {
+    const call = this.#release();
+    const nowMs = monotonicMs();
+    call.status = SWITCHING_PROTOCOLS;
+    if (call.firstByteMs === 0 && call.request.message!.awaitsReply) call.firstByteMs = nowMs;
+    call.succeed(nowMs);
+  }
+
+  #fail(error: ErrorDetail): void {
+    this.#release().fail(error);
+  }
+
+  #release(): WsCall {
+    const call = this.#call!;
+    this.#call = null;
+    call.status = 0;
+    if (this.#connection !== null) call.takeTraffic(this.#connection);
+    return call;
+  }
+
+  #leave(code: number): void {
+    const connection = this.#connection;
+    if (connection === null) return;
+    this.#connection = null;
+    this.#isClosing = false;
+    connection.leave(code);
+    this.#series.observe("ws_session_duration", monotonicMs() - this.#openingMs);
+    if (connection.bytesSent + connection.bytesReceived > 0)
+      this.#series.traffic(connection.bytesSent, connection.bytesReceived);
+  }
+}
+
+function bytesOf(body: Uint8Array | readonly Uint8Array[]): Uint8Array {
+  return body instanceof Uint8Array ? body : startOf(body);
+}
+
+function isOrdinary({ code }: Closure): boolean {
+  return code === CODES.NORMAL || code === CODES.NO_CODE;
+}
+
+function errorOfClosure({ code, reason, error }: Closure): ErrorDetail {
+  const why = reason === "" ? "" : `: ${withoutValues(reason)}`;
+  return error ?? errorDetail("reset", `the server closed the WebSocket with code ${code}${why}`);
+}

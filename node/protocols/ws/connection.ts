@@ -1,0 +1,213 @@
+// Implements one WebSocket connection of a plan or a script: the handshake, messages, pings and the closing handshake.
+
+import type { Socket } from "node:net";
+import { CLOSED, type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import type { OpenCount } from "../../engine/base/open-count.ts";
+import { errorOf } from "../../engine/base/outcome.ts";
+import { type Endpoint, openingTimeoutOf, openSocket } from "../../engine/base/socket.ts";
+import { ConnectTimings } from "../http/connect-timings.ts";
+import { READ_BYTES } from "../http/limits.ts";
+import {
+  BINARY,
+  CLOSE,
+  closePayloadOf,
+  CODES,
+  frameOf,
+  FrameReader,
+  type FrameSink,
+  PING,
+  PONG,
+  TEXT,
+} from "./frames.ts";
+import type { Handshake } from "./handshake.ts";
+import { CLOSING_MS, MAX_BACKLOG_BYTES } from "./limits.ts";
+
+/** Says how a connection has ended. */
+export interface Closure {
+  /** This is the code of the server's close frame, or 1006 if there was none. */
+  readonly code: number;
+  readonly reason: string;
+  /** The error is null if the server sent a close frame. */
+  readonly error: ErrorDetail | null;
+}
+
+export interface Opener {
+  /** The socket is ready, and the opener either calls `requestUpgrade` or destroys the connection. */
+  onConnected(timings: ConnectTimings): void;
+  /** The server has accepted the upgrade. The opener sets `listener` now. */
+  onOpen(): void;
+  /** The error is null if a valid response has refused the upgrade. */
+  onNotOpened(error: ErrorDetail | null): void;
+}
+
+export interface ConnectionListener {
+  /** The bytes are reused after the call. */
+  onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void;
+  /** A ping has already been answered. */
+  onControl(isPing: boolean, payload: string): void;
+  /** This is the last event. It is not reported after `leave` or `destroy`. */
+  onClosed(closure: Closure): void;
+}
+
+/** All connections of the thread read into this buffer, so an idle one has none of its own. */
+const readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
+/** Unlike the default list of `openSocket`, this one makes a proxy open a tunnel. */
+const PROTOCOLS = ["http/1.1"];
+
+const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");
+const CLOSED_EARLY = errorDetail("reset", "connection closed during the WebSocket handshake", "UNEXPECTED_EOF");
+export const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a close frame", "EOF");
+const NOT_CLOSED = timedOut("waiting for the server's close frame");
+
+export class Connection implements FrameSink {
+  /** The owner takes these counts by resetting them. */
+  bytesSent = 0;
+  bytesReceived = 0;
+  state: "connecting" | "open" | "closing" | "closed" = "connecting";
+  listener: ConnectionListener | null = null;
+  readonly #socket: Socket;
+  /** This is null before the connection is open and after it has closed. */
+  #reader: FrameReader | null = null;
+  #isCompressed = false;
+  /** These are dropped once the connection is open, so that an idle one holds little memory. */
+  #opening: { readonly handshake: Handshake; readonly opener: Opener } | null;
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(endpoint: Endpoint, handshake: Handshake, count: OpenCount, opener: Opener) {
+    this.#opening = { handshake, opener };
+    const callback = (length: number, bytes: Uint8Array): boolean => this.#read(bytes as Buffer, length);
+    const socket = (this.#socket = openSocket(endpoint, { buffer: readBuffer, callback }, PROTOCOLS));
+    const timings: ConnectTimings = new ConnectTimings(socket, endpoint.isTls, () => {
+      if (this.state === "connecting") this.#opening!.opener.onConnected(timings);
+    });
+    count.begin();
+    socket.on("error", (error) => this.#lose(errorOf(error)));
+    socket.on("close", () => {
+      count.end();
+      if (this.#timer !== null) clearTimeout(this.#timer);
+      // Compressed messages that have arrived are still being reported, one in each tick.
+      if (this.#reader?.writableLength) setImmediate(() => this.#lose(CLOSED));
+      else this.#lose(CLOSED);
+    });
+  }
+
+  /** This is the error of a step that times out before the connection is open. */
+  get openingTimeout(): ErrorDetail {
+    return openingTimeoutOf(this.#socket) ?? AWAITING_UPGRADE;
+  }
+
+  /** The operating system has not taken this many bytes yet. */
+  get backlogBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  requestUpgrade(head: string): void {
+    this.bytesSent += head.length;
+    this.#socket.write(head, "latin1");
+  }
+
+  /** Sends a message. `done` hears when the operating system has taken it. */
+  send(payload: string | Uint8Array, isText: boolean, done?: (error?: Error | null) => void): void {
+    this.#write(frameOf(isText ? TEXT : BINARY, payload, this.#isCompressed), done);
+  }
+
+  ping(payload: string): void {
+    this.#write(frameOf(PING, payload));
+  }
+
+  /** Begins the closing handshake. Messages are still reported until the server's close frame arrives. */
+  close(code: number, reason = ""): void {
+    if (this.state !== "open") return;
+    this.state = "closing";
+    this.#write(frameOf(CLOSE, closePayloadOf(code, reason)));
+    this.#limitClosing();
+  }
+
+  /** Sends a close frame unless that has been done, and leaves the socket to end by itself. Nothing more is reported. */
+  leave(code: number): void {
+    if (this.state === "connecting") return this.destroy();
+    if (this.state === "closed") return;
+    this.close(code);
+    this.state = "closed";
+    this.#reader = null;
+    this.#socket.end().unref();
+  }
+
+  /** Stops or resumes reading, so that the server has to wait for a listener that is behind. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  destroy(): void {
+    this.state = "closed";
+    this.#reader = null;
+    this.#socket.destroy();
+  }
+
+  onFrame(opcode: number, payload: Buffer): void {
+    if (this.state === "closed") return;
+    if (opcode === TEXT || opcode === BINARY)
+      return this.listener!.onMessage(payload, 0, payload.length, opcode === BINARY);
+    if (opcode === PING && this.state === "open" && this.backlogBytes < MAX_BACKLOG_BYTES)
+      this.#write(frameOf(PONG, payload));
+    this.listener!.onControl(opcode === PING, payload.toString("latin1"));
+  }
+
+  onCloseFrame(code: number, reason: string): void {
+    this.#finish(code, { code, reason, error: null });
+  }
+
+  onViolation(code: number, flaw: string): void {
+    const error = errorDetail(code === CODES.TOO_BIG ? "too_large" : "protocol", `invalid WebSocket data: ${flaw}`);
+    this.#finish(code, { code: CODES.ABNORMAL, reason: "", error });
+  }
+
+  #write(frame: Buffer, done?: (error?: Error | null) => void): void {
+    this.bytesSent += frame.length;
+    this.#socket.write(frame, done);
+  }
+
+  #read(bytes: Buffer, length: number): boolean {
+    this.bytesReceived += length;
+    if (this.#opening === null) this.#reader?.read(bytes, 0, length);
+    else if (this.state === "connecting") {
+      const { handshake, opener } = this.#opening;
+      const end = handshake.read(bytes, length);
+      if (handshake.isAccepted) {
+        this.state = "open";
+        this.#opening = null;
+        this.#isCompressed = handshake.isCompressed;
+        this.#reader = new FrameReader(this, this.#isCompressed);
+        opener.onOpen();
+        this.#reader?.read(bytes, end, length);
+      } else if (handshake.isDone) this.#lose(handshake.flaw);
+    }
+    return true;
+  }
+
+  #finish(code: number, closure: Closure): void {
+    if (this.state === "closed") return;
+    this.leave(code);
+    this.listener!.onClosed(closure);
+  }
+
+  #limitClosing(): void {
+    this.#timer = setTimeout(() => {
+      this.#lose(NOT_CLOSED);
+      this.#socket.destroy();
+    }, CLOSING_MS).unref();
+  }
+
+  #lose(cause: ErrorDetail | null): void {
+    if (this.state === "closed") return;
+    this.destroy();
+    if (this.#opening === null) {
+      const error = cause === CLOSED ? CLOSED_ABRUPTLY : cause;
+      return this.listener!.onClosed({ code: CODES.ABNORMAL, reason: "", error });
+    }
+    const { handshake, opener } = this.#opening;
+    // The body of a refusal may end with its connection.
+    opener.onNotOpened(cause !== CLOSED ? cause : handshake.status === 0 ? CLOSED_EARLY : null);
+  }
+}

@@ -1,0 +1,131 @@
+// Keeps the WebSocket connections of each VU, and closes them when their iteration, their VU or their run ends.
+
+import { monotonicMs } from "../../engine/base/clock.ts";
+import { Deadlines } from "../../engine/base/deadlines.ts";
+import type { Call, Driver, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import type { TargetGuard } from "../../engine/base/guard.ts";
+import type { OpenCount } from "../../engine/base/open-count.ts";
+import { endpointOf } from "../../engine/base/socket.ts";
+import { MAX_POOLS } from "../http/limits.ts";
+import { serverNameOf } from "../http/virtual-host.ts";
+import { type Destination, Opening, WsCall } from "./call.ts";
+import { Channel, settingsOf } from "./channel.ts";
+import type { Connection, ConnectionListener } from "./connection.ts";
+import { httpOriginOf } from "./handshake.ts";
+
+/** A script puts this into the settings of its request, and uses the connection itself once that is open. */
+export interface Adopter extends ConnectionListener {
+  /** The adopter calls `release` when it is done with the connection. */
+  adopt(connection: Connection, release: () => void): void;
+  /** The iteration has ended, whether or not the connection has opened. */
+  end(): void;
+}
+
+/** A plan's channels are keyed by the name of their connection, and a script's adopters by themselves. */
+type OfVu = Map<string | Adopter, Channel | Adopter>;
+
+export class WsDriver implements Driver {
+  readonly #guard: TargetGuard;
+  readonly #count: OpenCount;
+  readonly #deadlines = new Deadlines();
+  readonly #destinations = new Map<string, Destination>();
+  readonly #scenarios = new Map<string, Map<number, OfVu>>();
+  /** Only these scenarios have had connections that last for one iteration, so the others need no search. */
+  readonly #perIteration = new Set<string>();
+
+  constructor(guard: TargetGuard, count: OpenCount) {
+    this.#guard = guard;
+    this.#count = count;
+  }
+
+  send(request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
+    const call = new WsCall(request, sink, this.#deadlines, nowMs);
+    const { scenarioKey = "", vu = 0 } = sink;
+    const held = this.#heldBy(scenarioKey, vu);
+    const adopter = request.message!.settings!["adopter"] as Adopter | undefined;
+    if (adopter !== undefined) {
+      this.#perIteration.add(scenarioKey);
+      this.#openFor(adopter, call, held);
+      return call;
+    }
+    const name = settingsOf(request).connection;
+    let channel = held.get(name) as Channel | undefined;
+    if (channel === undefined) {
+      held.set(name, (channel = new Channel(call, this.#destinationOf)));
+      if (!channel.lastsForVu) this.#perIteration.add(scenarioKey);
+    }
+    channel.carry(call);
+    return call;
+  }
+
+  endIteration(scenarioKey: string, vu: number): void {
+    if (!this.#perIteration.has(scenarioKey)) return;
+    const held = this.#scenarios.get(scenarioKey)?.get(vu);
+    for (const [key, each] of held ?? []) {
+      if (each instanceof Channel && each.lastsForVu) continue;
+      held!.delete(key);
+      each.end();
+    }
+  }
+
+  forget(scenarioKey: string, vus: Iterable<number>): void {
+    const users = this.#scenarios.get(scenarioKey);
+    for (const vu of vus) {
+      for (const each of users?.get(vu)?.values() ?? []) each.end();
+      users?.delete(vu);
+    }
+  }
+
+  end(run: string): void {
+    this.close(`${run}/`);
+  }
+
+  close(prefix = ""): void {
+    for (const [key, users] of this.#scenarios) {
+      if (!key.startsWith(prefix)) continue;
+      this.forget(key, users.keys());
+      this.#scenarios.delete(key);
+      this.#perIteration.delete(key);
+    }
+  }
+
+  #heldBy(scenarioKey: string, vu: number): OfVu {
+    let users = this.#scenarios.get(scenarioKey);
+    if (users === undefined) this.#scenarios.set(scenarioKey, (users = new Map()));
+    let held = users.get(vu);
+    if (held === undefined) users.set(vu, (held = new Map()));
+    return held;
+  }
+
+  #openFor(adopter: Adopter, call: WsCall, held: OfVu): void {
+    held.set(adopter, adopter);
+    Opening.start(call, call.request, this.#destinationOf(call.request), {
+      onOpened(connection) {
+        connection.listener = adopter;
+        adopter.adopt(connection, releaseOf(held, adopter));
+        call.succeed(monotonicMs());
+      },
+      onNotOpened: releaseOf(held, adopter),
+    });
+  }
+
+  /** A WebSocket holds a user's state, so it is never renewed when the addresses of its host change. */
+  readonly #destinationOf = (request: PreparedRequest): Destination => {
+    const { network } = request;
+    const origin = httpOriginOf(request.origin);
+    const serverName = serverNameOf({ ...request, origin });
+    const key = `${origin} ${serverName} ${network?.key}`;
+    let destination = this.#destinations.get(key);
+    if (destination === undefined) {
+      if (this.#destinations.size >= MAX_POOLS) this.#destinations.clear();
+      const endpoint = endpointOf(new URL(origin), this.#guard, () => [], { serverName, network });
+      this.#destinations.set(key, (destination = { endpoint, count: this.#count }));
+    }
+    return destination;
+  };
+}
+
+/** This is apart from its callers, so that the function keeps nothing of the handshake in memory. */
+function releaseOf(held: OfVu, adopter: Adopter): () => void {
+  return () => void held.delete(adopter);
+}

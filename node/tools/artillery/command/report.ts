@@ -1,0 +1,194 @@
+// Makes Artillery's report of a run: the JSON of `--output`, with a period for every ten seconds, and its text.
+
+import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
+import { printable } from "../../../common/printable.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import type { ArtilleryTotals } from "../../../metrics/series/artillery.ts";
+import { trendQuantile, trendValueOf } from "../../../metrics/series/trend.ts";
+import { sketchCount, type SketchData } from "../../../metrics/sketch.ts";
+import { mapOf } from "../loader/values.ts";
+import { endpointPrefix } from "../plan/names.ts";
+import type { TestFile } from "./totals.ts";
+
+export const PERIOD_MS = 10_000;
+/** Agents report once a second, so the totals at the end of a period are known about this much later. */
+const REPORT_LAG_MS = 500;
+const QUANTILES = { p50: 0.5, median: 0.5, p75: 0.75, p90: 0.9, p95: 0.95, p99: 0.99, p999: 0.999 };
+const LINE_WIDTH = 79;
+const RANKS = [
+  [0.94, "excellent"],
+  [0.85, "good"],
+  [0.7, "fair"],
+  [0.49, "poor"],
+  [0, "unacceptable"],
+] as const;
+
+export type Statistics = Record<"min" | "max" | "count" | "mean" | keyof typeof QUANTILES, number>;
+
+/** This is the whole run or one period of it. Times are in milliseconds since the epoch. */
+export interface Period {
+  readonly counters: Readonly<Record<string, number>>;
+  readonly rates: Readonly<Record<string, number>>;
+  readonly summaries: Readonly<Record<string, Statistics>>;
+  readonly histograms: Readonly<Record<string, Statistics>>;
+  readonly firstMetricAt: number;
+  readonly lastMetricAt: number;
+  /** The start of the period. Artillery writes it as text in `intermediate`. */
+  readonly period: number | string;
+}
+
+export interface Result {
+  readonly text: string;
+  readonly isStrict: boolean;
+  readonly isMet: boolean;
+}
+
+export function periodOf({ counters, rates, histograms }: ArtilleryTotals, fromMs: number, toMs: number): Period {
+  const seconds = Math.max(1, (toMs - fromMs) / 1000);
+  const filled = Object.entries(histograms).filter(([, sketch]) => sketchCount(sketch) > 0);
+  const summaries = Object.fromEntries(filled.map(([name, sketch]) => [name, statisticsOf(sketch)]));
+  const times = { firstCounterAt: fromMs, firstHistogramAt: fromMs, lastCounterAt: toMs, lastHistogramAt: toMs };
+  return {
+    counters,
+    rates: Object.fromEntries(Object.entries(rates).map(([name, count]) => [name, Math.round(count / seconds)])),
+    ...times,
+    firstMetricAt: fromMs,
+    lastMetricAt: toMs,
+    period: toMs - (toMs % PERIOD_MS),
+    summaries,
+    histograms: summaries,
+  };
+}
+
+function statisticsOf(sketch: SketchData): Statistics {
+  const round = (value: number): number => Math.round(value * 10) / 10;
+  const count = sketchCount(sketch);
+  const quantiles = Object.entries(QUANTILES).map(([name, q]) => [name, round(trendQuantile(sketch, q))]);
+  return {
+    min: round(sketch.min),
+    max: round(sketch.max),
+    count,
+    mean: round(sketch.sum / count),
+    ...Object.fromEntries(quantiles),
+  };
+}
+
+/** Collects `intermediate`. Each period has what was added to the totals in it, so the periods add up to the run. */
+export class Periods {
+  readonly #totalsOf: (summary: Summary) => ArtilleryTotals;
+  readonly #periods: Period[] = [];
+  #before: ArtilleryTotals = { counters: {}, rates: {}, histograms: {} };
+  #fromMs = 0;
+  #isOver = false;
+
+  constructor(totalsOf: (summary: Summary) => ArtilleryTotals) {
+    this.#totalsOf = totalsOf;
+  }
+
+  follow(source: RunSource): Companion {
+    let timer: NodeJS.Timeout;
+    const schedule = (): void => {
+      const endMs = Math.ceil((Date.now() + 1) / PERIOD_MS) * PERIOD_MS;
+      timer = setTimeout(
+        async () => {
+          // The command itself reports agents that do not respond. The next period then covers this one too.
+          const summary = await source.summary().catch(() => null);
+          if (this.#isOver) return;
+          if (summary?.state === "running") this.#add(summary, endMs - 1);
+          schedule();
+        },
+        endMs + REPORT_LAG_MS - Date.now(),
+      );
+    };
+    schedule();
+    return {
+      end: () => {
+        this.#isOver = true;
+        clearTimeout(timer);
+      },
+    };
+  }
+
+  end(summary: Summary): readonly Period[] {
+    this.#add(summary, Math.max(this.#fromMs, summary.endedAt === null ? Date.now() : Date.parse(summary.endedAt)));
+    return this.#periods;
+  }
+
+  #add(summary: Summary, toMs: number): void {
+    const [now, before] = [this.#totalsOf(summary), this.#before];
+    const added = (kind: "counters" | "rates"): Record<string, number> => {
+      const entries = Object.entries(now[kind]).map(
+        ([name, count]) => [name, count - (before[kind][name] ?? 0)] as const,
+      );
+      return Object.fromEntries(entries.filter(([name, count]) => count !== 0 || before[kind][name] === undefined));
+    };
+    const histograms = Object.entries(now.histograms).map(([name, all]) => [name, since(all, before.histograms[name])]);
+    const totals = { counters: added("counters"), rates: added("rates"), histograms: Object.fromEntries(histograms) };
+    if (Object.keys(totals.counters).length === 0) return;
+    const startMs = summary.startedAt === null ? toMs : Date.parse(summary.startedAt);
+    const period = periodOf(totals, Math.min(toMs, Math.max(this.#fromMs, startMs)), toMs);
+    this.#periods.push({ ...period, period: String(period.period) });
+    [this.#before, this.#fromMs] = [now, toMs + 1];
+  }
+}
+
+/** The extremes of the difference are those of its outer buckets. */
+function since(later: SketchData, earlier: SketchData | undefined): SketchData {
+  if (earlier === undefined) return later;
+  const known = new Map(earlier.index.map((bucket, i) => [bucket, earlier.count[i]!]));
+  const added = later.index
+    .map((bucket, i) => [bucket, later.count[i]! - (known.get(bucket) ?? 0)] as const)
+    .filter(([, count]) => count > 0);
+  const valueOf = ([bucket] = [0, 0] as readonly [number, number]): number =>
+    Math.min(later.max, Math.max(later.min, trendValueOf(bucket)));
+  return {
+    index: added.map(([bucket]) => bucket),
+    count: added.map(([, count]) => count),
+    sum: later.sum - earlier.sum,
+    min: later.min < earlier.min ? later.min : valueOf(added[0]),
+    max: later.max > earlier.max ? later.max : valueOf(added.at(-1)),
+  };
+}
+
+/** Returns the score of the plugin apdex, or NaN without it. */
+export function apdexOf({ counters }: Period): number {
+  const [satisfied = 0, tolerated = 0, frustrated = 0] = ["satisfied", "tolerated", "frustrated"].map(
+    (name) => counters[`apdex.${name}`],
+  );
+  return (satisfied + tolerated / 2) / (satisfied + tolerated + frustrated);
+}
+
+/** Returns the report in the form that Artillery prints. Endpoints are listed only if the file asks for them. */
+export function reportText(aggregate: Period, results: readonly Result[], { values }: TestFile): string {
+  const plugins = mapOf(mapOf(values["config"])["plugins"]);
+  const silent = Object.keys(plugins).filter((name) => mapOf(plugins[name])["suppressOutput"]);
+  const hidden = [
+    ...silent.map((name) => `plugins.${name}`),
+    ...(plugins["metrics-by-endpoint"] ? [] : [endpointPrefix({})]),
+  ];
+  const line = (name: string, value: number | string): string =>
+    `${`${printable(name)}: `.padEnd(LINE_WIDTH, ".")} ${value}\n`;
+  const { counters, rates, summaries } = aggregate;
+  const entries = [
+    ...Object.entries(counters).map(([name, count]) => [name, line(name, count)] as const),
+    ...Object.entries(rates).map(([name, rate]) => [name, line(name, `${rate}/sec`)] as const),
+    ...Object.entries(summaries).map(([name, all]) => {
+      const lines = (["min", "max", "mean", "median", "p95", "p99"] as const).map((key) => line(`  ${key}`, all[key]));
+      return [name, `${printable(name)}:\n${lines.join("")}`] as const;
+    }),
+  ].filter(([name]) => !hidden.some((prefix) => name.startsWith(prefix)));
+  const score = apdexOf(aggregate);
+  const checks = results.map(
+    ({ text, isMet, isStrict }) =>
+      `${isMet ? "ok" : "fail"}: ${printable(text)}${isMet || isStrict ? "" : " (optional)"}\n`,
+  );
+  return [
+    `\nSummary report\n\n${entries
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([, text]) => text)
+      .join("")}`,
+    ...(Number.isNaN(score) ? [] : [`Apdex score: ${score} (${RANKS.find(([least]) => score >= least)![1]})\n`]),
+    ...(checks.length === 0 ? [] : [`Checks:\n${checks.join("")}`]),
+    "",
+  ].join("\n");
+}

@@ -1,0 +1,169 @@
+// `loadswarm artillery run` runs an Artillery file, writes Artillery's report, and judges the run as its plugins do.
+
+import { statSync } from "node:fs";
+import { extname, join } from "node:path";
+import { parseEnv } from "node:util";
+import type { FollowOptions } from "../../../cli/follow/follow.ts";
+import { checkFiles, writeFiles } from "../../../cli/output/output-files.ts";
+import type { Progress } from "../../../cli/output/progress.ts";
+import { loadSource } from "../../../cli/source/load-source.ts";
+import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
+import { launch } from "../../../cli/tool-command/launch.ts";
+import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
+import { warn } from "../../../cli/warnings.ts";
+import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { printable } from "../../../common/printable.ts";
+import { isScriptFile } from "../../../common/script-file.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import { Input } from "../../../loader/files/input.ts";
+import { readText } from "../../../loader/files/plan-file.ts";
+import type { Loaded } from "../../../loader/load.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { isMap } from "../../../plan/syntax/is-map.ts";
+import type { ArtilleryFlags } from "../flags.ts";
+import { readScript } from "../loader/script.ts";
+import { UNCAUGHT } from "../plan/names.ts";
+import { type Check, checksOf, resultsOf } from "./ensure.ts";
+import { ARTILLERY_EXIT } from "./exit-codes.ts";
+import { periodOf, Periods, reportText } from "./report.ts";
+import { type TestFile, totalsOf } from "./totals.ts";
+
+export async function run({ given, positionals }: PeerArguments, destination: Destination, bare: Io): Promise<number> {
+  const last = (name: string): string | null => given.get(name)?.at(-1) ?? null;
+  const [file, ...moreFiles] = [...positionals, ...(given.get("input") ?? [])] as [string, ...string[]];
+  if ((last("platform") ?? "local") !== "local")
+    throw new LoadswarmError(
+      "USAGE",
+      `--platform ${last("platform")} is not available`,
+      "Run the test on a swarm with --to.",
+    );
+  const dotenv = last("dotenv") ?? last("env-file");
+  const io = withDotenv(dotenv, bare);
+  const translated = {
+    target: last("target"),
+    environment: last("environment"),
+    "artillery-config": last("config"),
+    overrides: last("overrides"),
+    variables: last("variables"),
+    "scenario-name": last("scenario-name"),
+    insecure: last("insecure") === "true",
+  };
+  const command = { moreFiles, payload: last("payload"), isSolo: last("solo") === "true" };
+  const flags = { ...destination.values, ...translated, command };
+  const test = testOf(file, flags, io);
+  const checks = checksOf(test, io);
+  const output = outputOf(last("output"));
+  const load = async (): Promise<Loaded> => {
+    const loaded = await loadSource(file, flags, io);
+    if (loaded.kind !== "artillery") throw notArtillery(file);
+    const inputs = [file, ...loaded.files, ...(dotenv === null ? [] : [dotenv])];
+    if (output !== null) checkFiles([{ flag: "--output", file: output }], inputs, io);
+    return loaded;
+  };
+  const follow = ({ plan }: Loaded): Partial<FollowOptions> =>
+    reporting({ ...test, plan }, checks, output, last("quiet") === "true", io);
+  return launch(destination, file, translated, io, { load, follow });
+}
+
+/** As under Artillery, a variable that is set already wins over the file. */
+function withDotenv(file: string | null, io: Io): Io {
+  if (file === null) return io;
+  let text = "";
+  try {
+    text = readText(file, LIMITS.textBytes, "");
+  } catch (error) {
+    warn(`${(error as Error).message}; the run goes on without it, as under Artillery`, io);
+  }
+  const env = { ...parseEnv(text), ...io.env };
+  return Object.assign(Object.create(io) as Io, { ...io, env });
+}
+
+function testOf(file: string, flags: ArtilleryFlags, io: Io): Omit<TestFile, "plan"> {
+  if (isScriptFile(file)) {
+    const hint = "Write the test in YAML or JSON, and keep its functions in config.processor.";
+    throw new LoadswarmError(
+      "USAGE",
+      `${file} is JavaScript or TypeScript, which is supported only for a processor`,
+      hint,
+    );
+  }
+  const input = new Input(file);
+  if (input.url !== null || file === "-") throw notArtillery(input.shownName);
+  const { values } = readScript(file, input.text(), flags);
+  if (flags.command!.payload !== null && !isMap((values["config"] as TestFile["values"])["payload"]))
+    warn("--payload has no effect, as under Artillery: config.payload must be one map, which names the fields", io);
+  return { values, env: io.env, scenarioName: flags["scenario-name"] ?? null };
+}
+
+function notArtillery(name: string): LoadswarmError {
+  return new LoadswarmError(
+    "USAGE",
+    `${name} is not an Artillery file`,
+    "Such a file has the keys config and scenarios.",
+  );
+}
+
+/** In a folder, the report gets a name with the time in it. */
+function outputOf(given: string | null): string | null {
+  if (given === null || extname(given) !== "" || !statSync(given, { throwIfNoEntry: false })?.isDirectory())
+    return given;
+  const time = new Date().toISOString().slice(0, 19).replace(/[-:]/g, "").replace("T", "_");
+  return join(given, `artillery_report_${time}.json`);
+}
+
+function reporting(
+  test: TestFile,
+  checks: readonly Check[],
+  output: string | null,
+  isQuiet: boolean,
+  io: Io,
+): Partial<FollowOptions> {
+  const periods = new Periods((summary) => totalsOf(summary, test));
+  let [unmet, expectations]: [string[], number] = [[], 0];
+  const hasUncaught = ({ artillery }: Summary): boolean => artillery?.counters[UNCAUGHT] !== undefined;
+  return {
+    ...(isQuiet && { "summary-mode": "disabled", progress: silentProgress(io) }),
+    beside: output === null ? undefined : (source) => periods.follow(source),
+    async afterRun(summary, { stdout }) {
+      if (summary.artillery === undefined && summary.requests.total > 0 && summary.setup?.outcome !== "failed")
+        warn("the agent that made the summary is of an older release, so Artillery's counters are incomplete", io);
+      const aggregate = periodOf(totalsOf(summary, test), ...spanOf(summary));
+      const results = resultsOf(checks, aggregate);
+      unmet = results.filter(({ isMet, isStrict }) => isStrict && !isMet).map(({ text }) => `ensure failed: ${text}`);
+      expectations = aggregate.counters["plugins.expect.failed"] ?? 0;
+      const render = (): string => JSON.stringify({ aggregate, intermediate: periods.end(summary) }, null, 2);
+      const print = (): void => void (isQuiet || stdout.write(reportText(aggregate, results, test)));
+      await writeFiles(output === null ? [] : [{ flag: "--output", file: output, render }], print, io);
+      return false;
+    },
+    reasonsOf: (summary) => [
+      ...(hasUncaught(summary) ? ["the processor threw where Artillery does not catch it"] : []),
+      ...unmet,
+      ...(expectations > 0 ? [`${expectations} of the expectations failed`] : []),
+    ],
+    exitCodeOf(summary, usual) {
+      if (usual === EXIT.stoppedByPerson) return ARTILLERY_EXIT.interrupted;
+      // A refusal can itself fail a check, for which the target must not get the blame.
+      if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
+      if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
+      if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
+      return expectations > 0 ? ARTILLERY_EXIT.expectationFailed : usual;
+    },
+  };
+}
+
+function spanOf({ startedAt, durationSeconds }: Summary): [fromMs: number, toMs: number] {
+  const fromMs = startedAt === null ? Date.now() : Date.parse(startedAt);
+  return [fromMs, fromMs + Math.round(durationSeconds * 1000)];
+}
+
+/** What the processor logs is still shown, as under Artillery. */
+function silentProgress({ stderr }: Io): Progress {
+  return {
+    update() {},
+    stop() {},
+    untilNextMs: () => 0,
+    note: (text) => void stderr.write(`${text.split("\n").map(printable).join("\n")}\n`),
+  };
+}

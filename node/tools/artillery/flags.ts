@@ -1,0 +1,28 @@
+// Defines the options that commands accept for Artillery files. Artillery's --config and -e have other meanings here.
+
+import { flag, type Values } from "../../loader/options/spec.ts";
+
+export const ARTILLERY_OPTIONS = [
+  flag("environment", "string", "NAME", "apply this entry of an Artillery file's config.environments"),
+  flag("artillery-config", "string", "FILE", "merge this file into an Artillery file, as Artillery's --config does"),
+  flag("overrides", "string", "JSON", "replace these parts of an Artillery file"),
+  flag("variables", "string", "JSON", "set these config.variables of an Artillery file"),
+  flag("scenario-name", "string", "NAME", "give all users of an Artillery file to this scenario"),
+] as const;
+
+export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS }>> & {
+  readonly target?: string | null;
+  readonly "target-url"?: string | null;
+  readonly "max-files-size"?: number | null;
+  /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
+  readonly env?: readonly string[];
+  /** Only `loadswarm artillery` sets this. It judges the run itself, so the plan gets tags for that and no thresholds. */
+  readonly command?: {
+    /** These files are merged into the first one. */
+    readonly moreFiles: readonly string[];
+    /** This replaces the path of a single payload. */
+    readonly payload: string | null;
+    /** If true, one user runs in place of the phases. */
+    readonly isSolo: boolean;
+  };
+};

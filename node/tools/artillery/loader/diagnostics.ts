@@ -1,0 +1,57 @@
+// Reports the notes about an Artillery file, and the errors of its plan, at the lines of that file.
+
+import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
+import { PlanError } from "../../../loader/plan-error.ts";
+import { type Path, toDiagnostics } from "../../../plan/syntax/diagnostics.ts";
+import type { Note, Place } from "./notes.ts";
+import type { Script } from "./script.ts";
+import { type Values, keysOf } from "./values.ts";
+
+/** A message that applies to more places than this is shown only for the first ones. */
+const MAX_REPEATS = 3;
+
+/** @throws PlanError if any note refuses the file */
+export function throwRefusals(script: Script, { notes }: Place): void {
+  const refusals = notes.filter(({ isRefusal }) => isRefusal);
+  if (refusals.length > 0) throw errorOf(script, refusals);
+}
+
+/** Returns the place in the Artillery file that the innermost part on a path of the plan was converted from. */
+export function originOf(plan: Values, at: Place, path: string): Path {
+  let value: unknown = plan;
+  let origin = at.originOf(plan)!;
+  for (const key of keysOf(path)) {
+    value = (value as Values)[key];
+    if (typeof value !== "object" || value === null) break;
+    origin = at.originOf(value) ?? origin;
+  }
+  return origin;
+}
+
+/** Returns the notes in the order of their lines, without repetitions. */
+export function placed(script: Script, notes: readonly Note[]): (PlanDiagnostic & { readonly file: string })[] {
+  const distinct = new Map(notes.map((note) => [JSON.stringify([note.path, note.message]), note]));
+  const shown = [...Map.groupBy(distinct.values(), ({ message }) => message).values()].flatMap((same) => {
+    const more = same.length - MAX_REPEATS;
+    const counted = (note: Note): Note => ({ ...note, message: `${note.message} (and at ${more} more places)` });
+    return same.slice(0, MAX_REPEATS).map((note, i) => (more > 0 && i === MAX_REPEATS - 1 ? counted(note) : note));
+  });
+  const byFile = Map.groupBy(shown, ({ path }) => script.locate(path).file);
+  return [...byFile].flatMap(([file, own]) =>
+    toDiagnostics(own, ({ path }) => script.locate(path)).map((diagnostic) => ({ ...diagnostic, file })),
+  );
+}
+
+export function withoutFile({
+  file: _file,
+  ...diagnostic
+}: PlanDiagnostic & { readonly file: string }): PlanDiagnostic {
+  return diagnostic;
+}
+
+/** An error lists the lines of one file, so those of the other file are shown once these are corrected. */
+export function errorOf(script: Script, notes: readonly Note[]): PlanError {
+  const faults = placed(script, notes);
+  const { file } = faults[0]!;
+  return new PlanError(file, faults.filter((fault) => fault.file === file).map(withoutFile));
+}

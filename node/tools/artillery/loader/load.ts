@@ -1,0 +1,105 @@
+// Converts an Artillery file and validates the plan, reporting everything at the lines of that file.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { type LoadedPlan, loadPlanText } from "../../../loader/files/plan-file.ts";
+import { PlanError } from "../../../loader/plan-error.ts";
+import type { Context } from "../../../loader/source.ts";
+import type { ArtilleryFlags } from "../flags.ts";
+import { errorOf, originOf, placed, throwRefusals, withoutFile } from "./diagnostics.ts";
+import type { Note } from "./notes.ts";
+import { type Converted, convertScript } from "./plan.ts";
+import { type Script, needsJavaScript, readScript } from "./script.ts";
+import type { Environment } from "./templates.ts";
+import type { Values } from "./values.ts";
+
+/**
+ * Loads the plan of an Artillery file and warns of the notes of its conversion.
+ * @throws PlanError for what is refused; LoadswarmError for a flag or a file at fault
+ */
+export function loadArtillery(
+  script: Script,
+  flags: ArtilleryFlags,
+  env: Environment,
+  warn: Context["warn"],
+): LoadedPlan {
+  const folders: string[] = [];
+  const store = (jsonLines: string): string => {
+    folders.push(mkdtempSync(join(tmpdir(), "loadswarm-")));
+    const path = join(folders.at(-1)!, "payload.jsonl");
+    writeFileSync(path, jsonLines);
+    return path;
+  };
+  try {
+    return validated(script, convert(script, flags, env, store), flags, env, warn);
+  } finally {
+    for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Like `loadArtillery`, but returns the plan as it is written. Its environment variables need not be set yet. */
+export function convertArtillery(
+  file: string,
+  text: string,
+  flags: ArtilleryFlags,
+  env: Environment,
+  warn: Context["warn"],
+): Values {
+  const script = readScript(file, text, flags);
+  if (needsJavaScript(script)) {
+    const message = `${file} has a processor or the plugin fake-data, and a plan has no JavaScript`;
+    throw new LoadswarmError("PLAN_INVALID", message, `Run the file as it is: loadswarm run ${file}`);
+  }
+  const converted = convert(script, flags, env, null);
+  const needed = new Set(Array.from(JSON.stringify(converted.plan).matchAll(/\benv\.(\w+)/g), ([, name]) => name!));
+  const target = [converted.plan["target"]].flat()[0];
+  const assumed = (name: string): string => (String(target).startsWith(`{{ env.${name} }}`) ? "http://localhost" : "1");
+  const values = Object.fromEntries(Array.from(needed, (name) => [name, env[name] ?? assumed(name)]));
+  validated(script, converted, flags, values, warn);
+  if (needed.size > 0) warn(`the plan needs these environment variables, or -e for each: ${[...needed].join(", ")}`);
+  return converted.plan;
+}
+
+function convert(script: Script, flags: ArtilleryFlags, env: Environment, store: ((text: string) => string) | null) {
+  const converted = convertScript(script, {
+    folder: dirname(script.file),
+    env,
+    maxFilesBytes: flags["max-files-size"] ?? undefined,
+    scenarioName: flags["scenario-name"] ?? null,
+    isForReport: flags.command !== undefined,
+    store,
+  });
+  throwRefusals(script, converted.at);
+  return converted;
+}
+
+function validated(
+  script: Script,
+  converted: Converted,
+  flags: ArtilleryFlags,
+  env: Environment,
+  warn: Context["warn"],
+): LoadedPlan {
+  const { file } = script;
+  const noteOf = ({ path, message }: PlanDiagnostic): Note => ({
+    path: originOf(converted.plan, converted.at, path),
+    message,
+    isRefusal: false,
+  });
+  let loaded: LoadedPlan;
+  try {
+    const source = { name: file, folder: dirname(file), env, maxFilesBytes: flags["max-files-size"] ?? undefined };
+    loaded = loadPlanText(JSON.stringify(converted.plan), source);
+  } catch (error) {
+    throw error instanceof PlanError ? errorOf(script, error.faults.map(noteOf)) : error;
+  }
+  // The converter has put the whole target before each URL that begins with a variable and needs it.
+  const ofPlan = loaded.warnings.filter(({ topic }) => topic !== "base-path-skipped");
+  const warnings = placed(script, [...converted.at.notes, ...ofPlan.map(noteOf)]);
+  for (const warning of warnings) warn(warning);
+  const files = [...script.otherFiles, ...converted.paths, ...loaded.files];
+  return { ...loaded, files, warnings: warnings.map(withoutFile) };
+}

@@ -1,0 +1,205 @@
+// Converts Artillery's CSV payloads to data tables and variables. Artillery reads columns by position, and reads a cell
+// that spells a number as that number.
+
+import { resolve } from "node:path";
+import { parse } from "csv-parse/sync";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { decodeText } from "../../../common/text-encoding.ts";
+import { literal } from "../../../loader/convert/plan-text.ts";
+import { readBlob } from "../../../loader/files/blobs.ts";
+import { SEPARATORS, firstLines } from "../../../loader/files/csv-header.ts";
+import { readRecords, valuesOf } from "../../../loader/files/csv-records.ts";
+import { parseCsv } from "../../../loader/files/csv.ts";
+import { takeName, variableName } from "../../../plan/syntax/template.ts";
+import type { Payload } from "../runtime/bundle.ts";
+import type { Place } from "./notes.ts";
+import { type Deferred, RESERVED, type Value } from "./scope.ts";
+import { type Environment, refuseSetting, setting } from "./templates.ts";
+import { type Values, listOf, mapOf, mapTexts } from "./values.ts";
+
+const KEYS = [
+  "path",
+  "fields",
+  "order",
+  "skipHeader",
+  "delimiter",
+  "cast",
+  "skipEmptyLines",
+  "loadAll",
+  "name",
+  "options",
+];
+/** A larger file is not written into the plan, which must leave room for several tables and for the flows. */
+const MAX_INLINED_CHARS = 128 * 1024;
+
+export interface PayloadContext {
+  readonly folder: string;
+  readonly env: Environment;
+  readonly maxFilesBytes: number | undefined;
+  /** Stores a table that is too large for the plan and returns its path, or null if only the plan can be written. */
+  readonly store: ((jsonLines: string) => string) | null;
+}
+
+export class Payloads {
+  readonly tables: Values = {};
+  readonly variables = new Map<string, Value>();
+  /** These are the lists of `loadAll`. */
+  readonly lists = new Map<string, Deferred>();
+  readonly taken = new Set(RESERVED);
+  /** The paths of the files that were read. */
+  readonly paths: string[] = [];
+  readonly #context: PayloadContext;
+
+  constructor(written: unknown, context: PayloadContext, at: Place) {
+    this.#context = context;
+    for (const [i, each] of listOf(written).entries())
+      this.#add(mapOf(setting(each, context.env)), i === 0 ? "payload" : `payload${i + 1}`, at.itemOf(written, i));
+  }
+
+  #add(spec: Values, table: string, at: Place): void {
+    const read = readPayload(spec, this.#context, at);
+    if (read === null) return;
+    const { path, whole, text, rows, fields } = read;
+    const { loadAll, name } = spec;
+    this.paths.push(whole);
+    const casts = spec["cast"] !== false;
+    if (loadAll === true) {
+      if (typeof name !== "string") return at.note("has no effect, as under Artillery: loadAll needs a name");
+      const typed = typedRows(rows, spec);
+      const objects = typed.map((row) => Object.fromEntries(fields.map((field, i) => [field, row[i] ?? null])));
+      const list = mapTexts(fields.length === 0 ? typed : objects, (cell) => literal(cell));
+      // With an order, Artillery gives the name one row as a list.
+      if (spec["order"] !== undefined) at.below("order").note("was left out, so that the name has all rows");
+      return void this.lists.set(name, { valueOf: () => list, isSampled: false, kind: "any" });
+    }
+    if (fields.length === 0) return at.note("has no effect, as under Artillery, because it has no fields");
+    if (rows[0]!.length < fields.length) at.note("has more fields than columns, so the last fields are undefined");
+    const used = fields.slice(0, rows[0]!.length);
+    const header = spec["skipHeader"] === true ? this.#columnsOfHeader(text, rows) : null;
+    const columns = header ?? used.map((field) => takeName(variableName(field) || "column", this.taken));
+    const source = header === null ? this.#sourceOf(columns, rows, text.length, at) : { csv: path };
+    this.tables[table] = at.gives({ ...source, order: spec["order"] === "sequence" ? "sequence" : "random" });
+    for (const [i, field] of used.entries()) this.variables.set(field, valueOf(columns[i]!, casts ? rows : [], i));
+  }
+
+  /** Returns the variables of the file's header, if a plan that refers to the file gets the same cells and names. */
+  #columnsOfHeader(text: string, rows: readonly string[][]): readonly string[] | null {
+    const read = parseCsv(text);
+    if (!read.ok || read.table.rows.length !== rows.length) return null;
+    const { fields, rows: own } = read.table;
+    const isSame = rows.every((row, i) => row.every((cell, column) => own[i]![column] === cell));
+    if (!isSame || fields.some((field) => this.taken.has(field))) return null;
+    for (const field of fields) this.taken.add(field);
+    return fields;
+  }
+
+  #sourceOf(fields: readonly string[], rows: readonly string[][], sizeChars: number, at: Place): Values {
+    const { store } = this.#context;
+    if (sizeChars <= MAX_INLINED_CHARS) return { fields, rows: rows.map((row) => row.slice(0, fields.length)) };
+    const line = (row: readonly string[]): string =>
+      JSON.stringify(Object.fromEntries(fields.map((field, i) => [field, row[i]])));
+    if (store !== null) return { json: store(rows.map(line).join("\n")) };
+    at.refuse("is too large to be written into the plan; give the file a header line and set skipHeader: true");
+    return {};
+  }
+}
+
+/** Returns the payloads of a file with JavaScript, which keep Artillery's form, and the paths of their files. */
+export function payloadsOf(
+  written: unknown,
+  context: Omit<PayloadContext, "store">,
+  list: Place,
+): { payloads: Payload[]; paths: string[] } {
+  const paths: string[] = [];
+  const payloads = listOf(written).flatMap((each, i): Payload[] => {
+    const [spec, at] = [mapOf(setting(each, context.env)), list.itemOf(written, i)];
+    const read = readPayload(spec, context, at);
+    if (read === null) return [];
+    paths.push(read.whole);
+    const { loadAll, name, order } = spec;
+    const table = { rows: typedRows(read.rows, spec), fields: read.fields };
+    const drawn = order === "sequence" ? "sequence" : "random";
+    if (!loadAll) return [{ ...table, order: drawn }];
+    if (typeof name === "string") return [{ ...table, name, order: order === undefined ? "all" : drawn }];
+    at.note("has no effect, as under Artillery: loadAll needs a name");
+    return [];
+  });
+  return { payloads, paths };
+}
+
+function readPayload(spec: Values, { folder, maxFilesBytes }: Omit<PayloadContext, "store">, at: Place) {
+  at.noteOthers(spec, KEYS);
+  const { path } = spec;
+  if (typeof path !== "string" || path.includes("{{")) {
+    refuseSetting(path, "a file's path", at.below("path"));
+    return null;
+  }
+  const whole = resolve(folder, path);
+  let text: string;
+  try {
+    text = decodeText(readBlob(whole, "", maxFilesBytes, path));
+  } catch (error) {
+    const { message } = error as Error;
+    at.below("path").refuse(error instanceof LoadswarmError ? message : `cannot read ${path}: ${message}`);
+    return null;
+  }
+  const rows = rowsOf(text, spec, at);
+  return rows === null ? null : { path, whole, text, rows, fields: listOf(spec["fields"]).map(String) };
+}
+
+function typedRows(rows: string[][], { cast }: Values): (string | number)[][] {
+  return cast === false
+    ? rows
+    : rows.map((row) => row.map((cell) => (isNumeric(cell) ? Number.parseFloat(cell) : cell)));
+}
+
+/** A file that Artillery cannot read, or reads as one column, is read in the dialects that a plan accepts. */
+function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
+  const { cast: _, columns: __, ...options } = mapOf(spec["options"]);
+  const [path, width] = [String(spec["path"]), listOf(spec["fields"]).length];
+  let rows: string[][] = [];
+  let fault = "has no rows";
+  try {
+    rows = parse(text, {
+      skip_empty_lines: spec["skipEmptyLines"] !== false,
+      from_line: spec["skipHeader"] === true ? 2 : 1,
+      delimiter: String(spec["delimiter"] || ","),
+      record_delimiter: ["\r\n", "\n", "\r"],
+      ...(options as object),
+    });
+  } catch (error) {
+    fault = `is not CSV as Artillery reads it: ${(error as Error).message.slice(0, 200)}`;
+  }
+  const isDoubtful = rows.length === 0 || (rows[0]!.length === 1 && width > 1) || text.startsWith("sep=");
+  const guessed = isDoubtful ? guessedRows(text, spec, width) : null;
+  if (guessed !== null) at.note(`${path} was read as a spreadsheet writes it, which Artillery would not do`);
+  else if (rows.length === 0) at.refuse(`${path} ${fault}`);
+  else if (width > 1 && rows.some((row) => row.every((cell) => cell === "")))
+    at.note(`${path} has a row without any value, which users get as they do under Artillery`);
+  return guessed ?? (rows.length === 0 ? null : rows);
+}
+
+/** The separator is the first one that gives every row a value for each field. */
+function guessedRows(text: string, spec: Values, width: number): string[][] | null {
+  const { lines, declared = spec["delimiter"] } = firstLines(text);
+  if (lines[0] === undefined) return null;
+  for (const separator of declared ? [String(declared)] : SEPARATORS) {
+    const { records, error } = readRecords(lines[0], separator);
+    const rows = valuesOf(records).slice(spec["skipHeader"] === true ? 1 : 0);
+    if (error === null && rows.length > 0 && rows.every((row) => row.length >= width)) return rows;
+  }
+  return null;
+}
+
+function isNumeric(cell: string): boolean {
+  return Number(cell) - Number.parseFloat(cell) + 1 >= 0;
+}
+
+/** The cells of a plan's table are text. Casting also changes the spelling of some numbers, such as 007 and 1.50. */
+function valueOf(name: string, rows: readonly string[][], column: number): Value {
+  const numeric = rows.map((row) => row[column] ?? "").filter(isNumeric);
+  if (numeric.length === 0) return { expression: name, kind: "text" };
+  const typed = numeric.length === rows.length ? `${name} | number` : `${name} | number | default(${name})`;
+  const isRespelt = numeric.some((cell) => String(Number(cell)) !== cell);
+  return { expression: isRespelt ? typed : name, typed, kind: numeric.length === rows.length ? "plain" : "text" };
+}

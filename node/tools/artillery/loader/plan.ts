@@ -1,0 +1,148 @@
+// Converts a merged Artillery file to a plan.
+
+import { basename, extname } from "node:path";
+import { filled, plainName } from "../../../loader/convert/plan-text.ts";
+import { isMap } from "../../../plan/syntax/is-map.ts";
+import { isLoopbackHost } from "../../../plan/syntax/url.ts";
+import type { Findings, FlowContext, Settings } from "./context.ts";
+import { type Bound, boundsOf, endpointOf, thresholdsOf } from "./ensure.ts";
+import { longestMs } from "./flow.ts";
+import { Place } from "./notes.ts";
+import { type PayloadContext, Payloads } from "./payload.ts";
+import { type Load, loadOf } from "./phases.ts";
+import { FAIL_ON } from "./request.ts";
+import { engineFlowOf, usersOf } from "./scenarios.ts";
+import { Scope } from "./scope.ts";
+import type { Script } from "./script.ts";
+import { builtInVariables, deferredVariables, settingsOf } from "./settings.ts";
+import { type Environment, presentOf, setting } from "./templates.ts";
+import { type Values, durationText, mapOf } from "./values.ts";
+import { splitWsTarget } from "./websocket.ts";
+
+/** Artillery's HTTP client follows this many redirects. */
+const MAX_REDIRECTS = 10;
+/** Artillery waits for its last user without a limit. The plan waits as long as a user can take, within these bounds. */
+export const MIN_GRACEFUL_STOP_MS = 30_000;
+const MAX_GRACEFUL_STOP_MS = 86_400_000;
+
+/** An arrival that is late on a busy machine is dropped, which would leave nothing of a run with a single user. */
+const ONE_USER = { executor: "shared-iterations", vus: 1, iterations: 1 };
+
+export interface Converted {
+  readonly plan: Values;
+  /** The top of the file, which has the notes. */
+  readonly at: Place;
+  /** The paths of the payloads. */
+  readonly paths: readonly string[];
+}
+
+export interface ConvertOptions extends PayloadContext {
+  readonly scenarioName: string | null;
+  /** If true, the requests get the tag for Artillery's report, and the plan gets no thresholds. */
+  readonly isForReport: boolean;
+}
+
+export function convertScript({ file, values, environment }: Script, options: ConvertOptions): Converted {
+  const at = new Place();
+  const [config, configAt] = [mapOf(values["config"]), at.below("config")];
+  const bounds = options.isForReport ? [] : ensuredBy(config, options.env, configAt);
+  const endpoints = new Set(bounds.flatMap((bound) => endpointOf(bound) ?? []));
+  const settings = settingsOf(config, options.env, endpoints, options.isForReport, configAt);
+  checkTarget(config, environment, configAt);
+  const load = loadOf(config, options.env, configAt);
+  const payloads = new Payloads(config["payload"], options, configAt.below("payload"));
+  const findings: Findings = { origins: new Set(), stepNames: new Map(), endpoints: new Set(), hasChecks: false };
+  const scope = new Scope(
+    new Map([...builtInVariables(settings.target, environment), ...payloads.variables]),
+    new Map([...payloads.lists, ...deferredVariables(config["variables"], configAt.below("variables"))]),
+    payloads.taken,
+  );
+  const hook = (key: string, own: Scope): Values[] =>
+    isMap(values[key])
+      ? engineFlowOf(values[key], null, { settings, findings, scope: own, isHook: true }, at.below(key))
+      : [];
+  const setup = hook("before", scope);
+  const contextOf = (): FlowContext => ({ settings, findings, scope: scope.inherited(), isHook: false });
+  const { name, flow } = usersOf(values, options.scenarioName, options.env, contextOf, at.below("scenarios"));
+  const teardown = hook("after", scope.inherited());
+  const thresholds = thresholdsOf(bounds, load.users, findings.endpoints);
+  // With the expect plugin, one failed expectation fails the run.
+  if (settings.expect !== null && findings.hasChecks && !options.isForReport) thresholds["checks"] = ["rate==1"];
+  const waitMs = Math.min(MAX_GRACEFUL_STOP_MS, Math.max(MIN_GRACEFUL_STOP_MS, longestMs(flow, settings.timeoutMs)));
+  const plan = {
+    name: nameOf(file),
+    target: targetsOf(settings, findings.origins, configAt.below("target")),
+    ...tlsOf(config),
+    defaults: defaultsOf(config, settings, findings.origins, options.isForReport),
+    ...filled("data", payloads.tables),
+    ...filled("setup", setup),
+    scenarios: { [name]: configAt.below("phases").gives({ ...scenarioOf(load, waitMs), flow }) },
+    ...filled("teardown", teardown),
+    ...filled("thresholds", thresholds),
+  };
+  return { plan: configAt.below("target").gives(plan), at, paths: payloads.paths };
+}
+
+export function nameOf(file: string): string {
+  return plainName(basename(file, extname(file)), "artillery");
+}
+
+/** Returns the executor's keys. The run waits up to `waitMs` for its last user. */
+export function scenarioOf({ executor, users }: Load, waitMs: number): Values {
+  const wait = durationText(Math.ceil(waitMs / 1000) * 1000);
+  return users === 1 ? { ...ONE_USER, maxDuration: wait } : { ...executor, gracefulStop: wait };
+}
+
+export function tlsOf(config: Values): Values {
+  return String(mapOf(config["tls"])["rejectUnauthorized"]) === "false" ? { tls: { insecure: true } } : {};
+}
+
+export function ensuredBy(config: Values, env: Environment, at: Place): Bound[] {
+  const plugins = mapOf(config["plugins"]);
+  if (!isMap(config["ensure"])) return boundsOf(mapOf(setting(plugins["ensure"], env)), at.below("plugins", "ensure"));
+  if (!("ensure" in plugins))
+    at.below("ensure").note("is checked by the plan, whereas Artillery 2 needs config.plugins.ensure for that");
+  return boundsOf(mapOf(setting(config["ensure"], env)), at.below("ensure"));
+}
+
+export function checkTarget(config: Values, environment: string | null, at: Place): void {
+  const names = Object.keys(mapOf(config["environments"])).join(", ");
+  const choice = `choose one with --environment: ${names}`;
+  const canChoose = environment === null && names !== "";
+  if (typeof config["target"] !== "string") {
+    const remedy = canChoose
+      ? `an environment may have it, so ${choice}`
+      : "give --target URL or --artillery-config FILE";
+    at.below("target").refuse(`is missing; ${remedy}`);
+  } else if (canChoose) at.below("environments").note(`no environment was applied; ${choice}`);
+  if (environment !== null && !Object.hasOwn(mapOf(config["environments"]), environment))
+    at.below("environments").note(`has no ${environment}, so none was applied, as under Artillery`);
+}
+
+function targetsOf({ target: whole, env }: Settings, origins: ReadonlySet<string>, at: Place): unknown {
+  const target = splitWsTarget(whole)?.origin ?? whole;
+  const own = URL.parse(presentOf(target, env))?.origin;
+  const others = [...origins].filter((origin) => origin !== own);
+  return others.length === 0 ? target : at.gives([target, ...others]);
+}
+
+/** Each Artillery user has its own connection and cookies. */
+function defaultsOf(
+  config: Values,
+  { sharedHeaders, timeoutMs, target, env }: Settings,
+  origins: ReadonlySet<string>,
+  isForReport: boolean,
+): Values {
+  const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
+  // Agents of release 0.2.0 lack the key, and must still share the runs that `publish` could give them. So only
+  // `loadswarm artillery` writes it, and only where it can matter.
+  const mayBeLoopback =
+    isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
+  const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";
+  return {
+    headers: sharedHeaders,
+    timeout: durationText(timeoutMs),
+    failOn: FAIL_ON,
+    http: { cookies: true, redirects: MAX_REDIRECTS, pool, ...(mayBeLoopback && { secureLoopback: false }) },
+  };
+}

@@ -1,0 +1,169 @@
+// Bundles a processor with all that it imports, from CommonJS, ES modules or TypeScript.
+
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { dirname, extname, join, relative, resolve, sep } from "node:path";
+import { pathToFileURL } from "node:url";
+import { type BuildFailure, type Loader, type Plugin, transform } from "esbuild";
+import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
+import { PlacedError } from "../../../../common/diagnostic.ts";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import { build } from "../../../../common/esbuild.ts";
+import { decodeText } from "../../../../common/text-encoding.ts";
+import { COMPUTING_MODULES, HOST, refusedModuleText, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
+
+export interface Compiled {
+  readonly code: string;
+  readonly map: string;
+  /** The text of each of the user's own files, by its path. Packages are left out. */
+  readonly sources: ReadonlyMap<string, string>;
+  /** The paths of all files in the bundle. */
+  readonly paths: readonly string[];
+  /** Maps each refused module of Node that a package imports to that package. */
+  readonly refused: ReadonlyMap<string, string>;
+  readonly usesFs: boolean;
+}
+
+const EXTENSIONS = [".js", ".cjs", ".mjs", ".ts", ".cts", ".mts"];
+const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
+
+/** Returns the file that Node would load for a path without its extension, or null. */
+export function findProcessor(path: string): string | null {
+  const candidates = [...(EXTENSIONS.includes(extname(path)) ? [""] : []), ...EXTENSIONS, `${sep}index.js`];
+  return candidates.map((end) => path + end).find(existsSync) ?? null;
+}
+
+/**
+ * `entry` is null for a test without a processor. Errors name files from `folder` on.
+ * @throws LoadswarmError SCRIPT_FAILED, PLAN_INVALID
+ */
+export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
+  const forNode = await bundle(entry, folder, isConfined, "node");
+  if (forNode.refused.size === 0) return forNode;
+  // A package such as axios has a build for browsers, which uses `fetch` in place of Node's modules.
+  const forBrowsers = await bundle(entry, folder, isConfined, "browser").catch(() => forNode);
+  return forBrowsers.refused.size < forNode.refused.size ? forBrowsers : forNode;
+}
+
+async function bundle(entry: string | null, folder: string, isConfined: boolean, host: string): Promise<Compiled> {
+  const imports = new Imports(folder, isConfined);
+  const contents =
+    entry === null ? `${HOST}.done({});` : `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
+  const { outputFiles, metafile } = await build({
+    stdin: { contents, resolveDir: folder },
+    absWorkingDir: folder,
+    outfile: join(folder, "bundle.out.js"),
+    bundle: true,
+    write: false,
+    format: "esm",
+    platform: host === "node" ? "neutral" : "browser",
+    conditions: [host],
+    mainFields: host === "node" ? ["main", "module"] : ["browser", "main", "module"],
+    resolveExtensions: [...EXTENSIONS, ".json"],
+    // For browsers, esbuild would otherwise put in a value of its own.
+    define: { "process.env.NODE_ENV": "process.env.NODE_ENV" },
+    supported: { hashbang: false },
+    // A tsconfig.json can extend any file of the machine.
+    ...(isConfined && { tsconfigRaw: {} }),
+    legalComments: "none",
+    logLevel: "silent",
+    sourcemap: "external",
+    sourcesContent: false,
+    metafile: true,
+    plugins: [imports],
+  }).catch((failure) => explain(failure, folder));
+  const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
+  const inputs = Object.keys(metafile.inputs);
+  const paths = inputs
+    .filter((input) => !/^(?:node:|<|\(disabled\))/.test(input))
+    .map((input) => resolve(folder, input));
+  const { sources, refused } = imports;
+  const usesFs = inputs.some((input) => input.startsWith("node:fs"));
+  return { code: textOf(".js"), map: textOf(".map"), sources, paths, refused, usesFs };
+}
+
+class Imports implements Plugin {
+  readonly name = "processor";
+  readonly setup: Plugin["setup"];
+  // esbuild refuses a plugin with members that it does not know, so these are getters.
+  readonly #sources = new Map<string, string>();
+  readonly #refused = new Map<string, string>();
+
+  constructor(folder: string, isConfined: boolean) {
+    const size = new CodeSize();
+    this.setup = (plugin) => {
+      plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
+        if (!isBuiltin(path)) return undefined;
+        const name = path.replace(/^node:/, "");
+        if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
+          const owner = packageOf(importer);
+          if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
+          this.#refused.set(name, owner);
+        }
+        return { path: name, namespace: "node" };
+      });
+      plugin.onLoad({ filter: /./, namespace: "node" }, ({ path }) => ({
+        contents: `module.exports = ${HOST}.module(${JSON.stringify(path)});`,
+      }));
+      plugin.onLoad({ filter: /./, namespace: "file" }, ({ path }) => {
+        if (isConfined && relative(realpathSync(folder), path).split(sep)[0] === "..")
+          return { errors: [{ text: "An uploaded processor may import only files that were uploaded with it" }] };
+        if (extname(path) === ".node") return { errors: [{ text: "A processor cannot load a native addon" }] };
+        size.add(relative(".", path), statSync(path).size);
+        return this.#load(path, isConfined);
+      });
+    };
+  }
+
+  get sources(): ReadonlyMap<string, string> {
+    return this.#sources;
+  }
+
+  get refused(): ReadonlyMap<string, string> {
+    return this.#refused;
+  }
+
+  /** A bundle has one place, so each module that asks for its own gets it written in. */
+  async #load(path: string, isConfined: boolean): Promise<{ contents: string; loader: Loader } | undefined> {
+    const bytes = readFileSync(path);
+    const isOwn = packageOf(path) === null && extname(path) !== ".json";
+    const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
+    checkNesting(relative(".", path), whole);
+    if (extname(path) === ".json") return undefined;
+    // The bundler is a native program, which would read the source map that a module names wherever it lies.
+    const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
+    const loader = path.endsWith("ts") ? "ts" : "js";
+    if (isOwn) this.#sources.set(path, text);
+    if (!OWN_PLACE.test(text)) return { contents: text, loader };
+    const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
+    const places = { __dirname: meta.dirname, __filename: path, "import.meta": meta };
+    const define = Object.fromEntries(Object.entries(places).map(([name, value]) => [name, JSON.stringify(value)]));
+    const options = { define, loader, sourcefile: path, sourcemap: "inline", sourcesContent: false } as const;
+    // The bundler reports a syntax error with its place.
+    return transform(text, options).then(
+      ({ code }) => ({ contents: code, loader: "js" }),
+      () => ({ contents: text, loader }),
+    );
+  }
+}
+
+function packageOf(path: string): string | null {
+  return /.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/.exec(path)?.[1] ?? null;
+}
+
+function explain(failure: unknown, folder: string): never {
+  const [first] = (failure as Partial<BuildFailure>).errors ?? [];
+  if (first === undefined) throw failure;
+  const { location, text, detail } = first;
+  if (isOverLimit(detail)) throw detail;
+  const code = detail === "refused" ? "PLAN_INVALID" : "SCRIPT_FAILED";
+  const hint = /^Could not resolve "[^.]/.test(text)
+    ? "Install the package beside the processor, as Artillery needs it."
+    : detail === "refused"
+      ? "A processor runs in a sandbox. It can send requests with fetch()."
+      : "Correct the processor.";
+  const reason = text.replace(/\.?$/, ".");
+  if (location === null || location.file === "<stdin>") throw new LoadswarmError(code, reason, hint);
+  const file = relative(".", resolve(folder, location.file));
+  throw new PlacedError(code, { file, line: location.line, column: location.column + 1 }, reason, hint);
+}

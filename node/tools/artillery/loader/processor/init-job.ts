@@ -1,0 +1,48 @@
+// Evaluates a processor inside a sandbox, to learn its functions and what it reads while it loads.
+
+import type { LogLine } from "../../../../engine/base/resources.ts";
+import type { JobHost } from "../../../../engine/sandbox/job.ts";
+import { limitedLog } from "../../../../engine/threads/log.ts";
+import { type Variables, watchedEnv } from "../../../../loader/options/environment.ts";
+import type { CompiledProcessor } from "../../runtime/bundle.ts";
+import { fakeFunctions } from "../../runtime/plugins.ts";
+import { Processor } from "../../runtime/processor.ts";
+
+export interface InitInput {
+  readonly processor: CompiledProcessor;
+  readonly system: Variables;
+  readonly usesFakeData: boolean;
+}
+
+export interface InitOutput {
+  readonly functions: readonly string[];
+  /** These are the functions that the plugin fake-data gives to templates. */
+  readonly fakes: readonly string[];
+  /** The processor has read these variables of the system. */
+  readonly read: readonly string[];
+}
+
+/** A path that ends with this asks for the files in a folder, as a JSON list. */
+export const LISTING = "\0";
+
+export async function job(
+  { processor: compiled, system, usesFakeData }: InitInput,
+  host: JobHost<LogLine>,
+): Promise<InitOutput> {
+  const read = new Set<string>();
+  using log = limitedLog({}, host.emit);
+  const files = {
+    read(path: string): Uint8Array | null {
+      try {
+        return host.open(path);
+      } catch {
+        return null;
+      }
+    },
+    list: (folder: string): string[] => JSON.parse(Buffer.from(host.open(folder + LISTING)).toString()),
+  };
+  const processor = new Processor(compiled, { env: watchedEnv({}, system, read), files, log });
+  await processor.ready.catch((error: unknown) => Promise.reject(new Error(processor.describe(error))));
+  const functions = Object.keys(processor.exports).filter((name) => typeof processor.exports[name] === "function");
+  return { functions, fakes: usesFakeData ? Object.keys(fakeFunctions({})) : [], read: [...read] };
+}

@@ -1,0 +1,277 @@
+// Loads an Artillery file with JavaScript as a script. Its flows travel as they are written, with the compiled processor.
+
+import { basename, dirname, extname, relative, resolve } from "node:path";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import type { LogLine } from "../../../../engine/base/resources.ts";
+import { Job } from "../../../../engine/sandbox/job.ts";
+import { mediaTypeOf } from "../../../../loader/convert/http.ts";
+import { filled } from "../../../../loader/convert/plan-text.ts";
+import { withBlobs } from "../../../../loader/files/blobs.ts";
+import type { LoadedPlan } from "../../../../loader/files/plan-file.ts";
+import {
+  OF_ONE_MACHINE,
+  picked,
+  systemVariables,
+  usesOf,
+  type Variables,
+} from "../../../../loader/options/environment.ts";
+import type { Context } from "../../../../loader/source.ts";
+import { parsePlan } from "../../../../plan/parse.ts";
+import { isMap } from "../../../../plan/syntax/is-map.ts";
+import { didYouMean } from "../../../../plan/syntax/suggest.ts";
+import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
+import type { ArtilleryFlags } from "../../flags.ts";
+import { ARTILLERY_BUNDLE } from "../../row.ts";
+import { type Bundle, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
+import { fill, FUNCTIONS } from "../../runtime/templates.ts";
+import { errorOf, originOf, placed, throwRefusals } from "../diagnostics.ts";
+import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
+import { Place } from "../notes.ts";
+import { payloadsOf } from "../payload.ts";
+import { loadOf } from "../phases.ts";
+import { checkTarget, ensuredBy, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf, tlsOf } from "../plan.ts";
+import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
+import type { Script } from "../script.ts";
+import { checkKeys, noteEarlyTemplate } from "../settings.ts";
+import type { Environment } from "../templates.ts";
+import { type Values, listOf, mapOf } from "../values.ts";
+import { type Compiled, compileProcessor, findProcessor } from "./compile.ts";
+import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
+import { RunFiles } from "./run-files.ts";
+import { Survey } from "./survey.ts";
+
+/** Every load thread evaluates the processor again, and is replaced if that takes longer. */
+const INIT_TIMEOUT_MS = 60_000;
+/** Artillery waits for its last user, `before` and `after` without a limit. Code can take any time, so this is long. */
+const LONGEST_USER_MS = 3_600_000;
+/** The bundle leaves out these parts of `config`, which only the loader reads. */
+const OF_THE_LOADER = ["phases", "environments", "payload", "processor", "ensure", "includeFiles"];
+
+/** @throws PlanError for what is refused; LoadswarmError for a processor at fault */
+export async function loadWithProcessor(
+  script: Script,
+  flags: ArtilleryFlags,
+  env: Environment,
+  context: Context,
+): Promise<LoadedPlan> {
+  const at = new Place();
+  const [written, configAt] = [mapOf(script.values["config"]), at.below("config")];
+  const folder = dirname(resolve(script.file));
+  const maxFilesBytes = flags["max-files-size"] ?? undefined;
+  const system = systemVariables(env);
+  const variables = builtInVariables(script, flags);
+  const config = configOf(written, variables, system, configAt);
+  checkKeys(written, flags.command !== undefined, configAt);
+  configAt.below("ws").noteOthers(mapOf(written["ws"]), ["headers", "subprotocols", "timeout"]);
+  checkTarget(written, script.environment, configAt);
+  const survey = new Survey(written);
+  const flows = flowsOf(script.values, flags["scenario-name"] ?? null, env, survey, at);
+  const { payloads, paths } = payloadsOf(written["payload"], { folder, env, maxFilesBytes }, configAt.below("payload"));
+  const entry = entryOf(config["processor"], [variables["$dirname"], folder], configAt.below("processor"));
+  const load = loadOf(written, env, configAt);
+  const files = new RunFiles(folder, context.origin !== "user", maxFilesBytes);
+  const mediaTypes = addListedFiles(config["includeFiles"], survey, files, configAt.below("includeFiles"));
+  throwRefusals(script, at);
+  const { compiled, init } = await inspect(
+    entry,
+    folder,
+    { system, usesFakeData: "fake-data" in mapOf(config["plugins"]) },
+    files,
+    context,
+  );
+  survey.checkFunctions(init.functions, entry && basename(entry));
+  const code = [...compiled.sources.values()].join("\n");
+  checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
+  noteUnavailable(compiled, code, configAt.below("processor"));
+  const sent = picked(system, [...init.read, ...variablesIn(JSON.stringify(flows) + code)]);
+  if (context.origin === "agent") checkShared(JSON.stringify(written), sent, configAt);
+  const custom = new CustomMetrics(code);
+  const thresholds = flags.command === undefined ? thresholdsFor(written, env, load.users, custom, configAt) : {};
+  const bundle: Bundle = {
+    ...flows,
+    processor: { code: compiled.code, map: compiled.map, cwd: process.cwd() },
+    config: Object.fromEntries(Object.entries(config).filter(([key]) => !OF_THE_LOADER.includes(key))),
+    payloads,
+    variables: { target: config["target"], ...variables },
+    mediaTypes,
+  };
+  const timeout = `${LONGEST_USER_MS}ms`;
+  const plan = {
+    name: nameOf(script.file),
+    ...tlsOf(config),
+    script: {
+      bundle: ARTILLERY_BUNDLE,
+      env: sent,
+      ...(flows.before && { setupTimeout: timeout }),
+      ...(flows.after && { teardownTimeout: timeout }),
+      metrics: { ...custom.types, ...(ITERATION_FAILED in thresholds && { [ITERATION_FAILED]: "rate" }) },
+    },
+    scenarios: {
+      [scenarioNameOf(flows.scenarios)]: configAt
+        .below("phases")
+        .gives({ ...scenarioOf(load, survey.hasEndlessLoop ? MIN_GRACEFUL_STOP_MS : LONGEST_USER_MS), exec: "flow" }),
+    },
+    ...filled("thresholds", thresholds),
+  };
+  const contents = { ...Object.fromEntries(files.contents), [ARTILLERY_BUNDLE]: Buffer.from(JSON.stringify(bundle)) };
+  const loaded = planOf(script, at.gives(plan), withBlobs(JSON.stringify(plan), contents, maxFilesBytes), at, context);
+  return { ...loaded, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
+}
+
+function builtInVariables({ file, environment }: Script, flags: ArtilleryFlags): Loose {
+  const $dirname = dirname(resolve(flags["artillery-config"] ?? file));
+  return { $environment: environment ?? undefined, $testId: TEST_ID_MARK, $dirname, $scenarioFile: resolve(file) };
+}
+
+/** Artillery fills in the templates of `config` once, before any user exists. */
+function configOf(written: Values, variables: Loose, env: Variables, at: Place): Loose {
+  for (const [section, place] of [
+    [written, at],
+    [mapOf(written["http"]), at.below("http")],
+  ] as const)
+    for (const [name, value] of Object.entries(mapOf(mapOf(section["defaults"])["headers"])))
+      noteEarlyTemplate(value, place.below("defaults", "headers", name), true);
+  const config: Loose = fill(written, {
+    vars: { ...variables, $env: env, $processEnvironment: env },
+    funcs: FUNCTIONS,
+  });
+  if (typeof written["target"] === "string" && !/^(?:http|ws)s?:$/.test(URL.parse(config["target"])?.protocol ?? "")) {
+    const unset = [...variablesIn(written["target"])].find((name) => !(name in env));
+    const fault =
+      unset === undefined ? "must be an http, https, ws or wss URL" : `needs the environment variable ${unset}`;
+    at.below("target").refuse(fault);
+  }
+  return config;
+}
+
+function flowsOf(values: Values, chosen: string | null, env: Environment, survey: Survey, at: Place) {
+  const { engine } = mapOf(values["config"]);
+  const hook = (key: string): Pick<Bundle, "before" | "after"> =>
+    isMap(values[key]) ? { [key]: survey.scenario(values[key], null, at.below(key)) } : {};
+  const scenarios = chosenScenarios(values, chosen, env, at.below("scenarios")).map(
+    ({ scenario, index, weight }): Loose => ({
+      ...survey.scenario(scenario, engine, at.below("scenarios", index)),
+      index,
+      weight,
+    }),
+  );
+  return { ...hook("before"), scenarios, ...hook("after") };
+}
+
+/** With a config file, Artillery looks for the processor beside that first. */
+function entryOf(written: unknown, folders: readonly string[], at: Place): string | null {
+  if (!written) return null;
+  const found = folders.map((folder) => findProcessor(resolve(folder, String(written)))).find(Boolean) ?? null;
+  if (found === null) at.refuse(`${relative(".", resolve(folders[0]!, String(written)))} does not exist`);
+  return found;
+}
+
+/** Adds `includeFiles` and what requests upload, and returns the content types. A variable in a path stands for any text. */
+function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles, at: Place): Record<string, string> {
+  for (const [i, pattern] of listOf(included).entries())
+    if (files.addAll(String(pattern)).length === 0) at.itemOf(included, i).refuse(`there is no file ${pattern}`);
+  for (const { path, at: place } of uploads) {
+    const pattern = path.replace(/\{\{.*?\}\}/g, "*");
+    if (/^[*./]*$/.test(pattern)) place.note("can name only a file that config.includeFiles lists");
+    else if (files.addAll(pattern).length === 0) place.refuse(`there is no file ${path}`);
+  }
+  return Object.fromEntries(Array.from(files.contents.keys(), (path) => [path, mediaTypeOf(extname(path))]));
+}
+
+async function inspect(
+  entry: string | null,
+  folder: string,
+  input: Omit<InitInput, "processor">,
+  files: RunFiles,
+  { origin, log }: Context,
+): Promise<{ compiled: Compiled; init: InitOutput }> {
+  // The sandbox starts while the compiler works.
+  const job = new Job<InitInput, InitOutput, LogLine>(new URL("./init-job.ts", import.meta.url));
+  const open = (path: string): Uint8Array => {
+    if (path.endsWith(LISTING)) return Buffer.from(JSON.stringify(files.addAll("*", path.slice(0, -LISTING.length))));
+    const bytes = files.add(path);
+    if (bytes === null) throw new Error("there is no such file");
+    return bytes;
+  };
+  try {
+    const compiled = await compileProcessor(entry, folder, origin === "upload");
+    const processor = { code: compiled.code, map: compiled.map, cwd: process.cwd() };
+    const init = await job
+      .run({ ...input, processor }, { timeoutMs: INIT_TIMEOUT_MS, onEvent: log, open })
+      .catch((error: Error) => {
+        const [message, ...stack] = error.message.split("\n").map((line) => line.trim());
+        const name = entry === null ? "the test" : basename(entry);
+        throw (
+          files.refusal ??
+          new LoadswarmError("SCRIPT_FAILED", `${name} failed while it was loaded: ${message}`, stack.join("\n"))
+        );
+      });
+    if (files.refusal !== null) throw files.refusal;
+    if (compiled.usesFs) files.addNamed(compiled.sources);
+    return { compiled, init };
+  } finally {
+    job.cancel();
+  }
+}
+
+function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place): void {
+  for (const [module, owner] of refused)
+    at.note(`the package ${owner} imports Node's module ${module}, and fails if it uses that`);
+  const writer = usesFs
+    ? /\b(?:writeFile|appendFile|createWriteStream|mkdir)(?:Sync)?(?=\()/.exec(code)?.[0]
+    : undefined;
+  if (writer !== undefined) at.note(`calls ${writer}, which throws, because a processor cannot write files`);
+}
+
+/** Agents that publish one file share a run only if they all make the same plan of it. */
+function checkShared(config: string, sent: Variables, at: Place): void {
+  const own = [...Object.keys(sent), ...variablesIn(config)].find((name) => OF_ONE_MACHINE.test(name));
+  const varying = own ?? /\{\{\s*(\$random\w+)/.exec(config)?.[1];
+  if (varying !== undefined)
+    at.refuse(
+      `the test uses ${varying}, which differs among the agents, so each would publish a run of its own and multiply the load`,
+    );
+}
+
+/** Artillery sends no value for a template with an unknown function. A processor may add one to `context.funcs`. */
+function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: string, at: Place): void {
+  const known = [...Object.keys(FUNCTIONS), "$template", ...fakes];
+  for (const [, name] of JSON.stringify(flows).matchAll(/\{\{\s*(\$\w+)\s*\(/g))
+    if (!known.includes(name!) && !code.includes(name!))
+      at.note(`nothing defines ${name}(), so its template has no value, as under Artillery${didYouMean(name!, known)}`);
+}
+
+/** Returns the variables of the system that flows or code can be seen to read. Only those travel to the agents. */
+function variablesIn(text: string): ReadonlySet<string> {
+  return usesOf(text.replace(/\bprocess\.env\b|\$env\b|\$processEnvironment\b/g, "__ENV")).names;
+}
+
+function thresholdsFor(
+  config: Values,
+  env: Environment,
+  users: number | null,
+  custom: CustomMetrics,
+  at: Place,
+): Values {
+  const bounds = ensuredBy(config, env, at);
+  const thresholds = thresholdsOf(bounds, users, new Set(bounds.flatMap((bound) => endpointOf(bound) ?? [])), custom);
+  return "expect" in mapOf(config["plugins"]) ? { ...thresholds, checks: ["rate==1"] } : thresholds;
+}
+
+function planOf(
+  script: Script,
+  plan: Values,
+  { document, blobs }: ReturnType<typeof withBlobs>,
+  at: Place,
+  { warn }: Context,
+) {
+  throwRefusals(script, at);
+  const parsed = parsePlan(document);
+  if (!parsed.ok)
+    throw errorOf(
+      script,
+      parsed.faults.map(({ path, message }) => ({ path: originOf(plan, at, path), message, isRefusal: true })),
+    );
+  for (const warning of placed(script, at.notes)) warn(warning);
+  return { plan: parsed.plan, document: parsed.document, blobs, warnings: [] };
+}

@@ -1,0 +1,166 @@
+// Reads the parts of an Artillery file's `config` that apply to all of its requests.
+
+import { isMap } from "../../../plan/syntax/is-map.ts";
+import { endpointOptions } from "../plan/names.ts";
+import type { Section, Settings } from "./context.ts";
+import type { Place } from "./notes.ts";
+import { convertedHeaders } from "./request.ts";
+import { type Deferred, Scope, type Value } from "./scope.ts";
+import { type Environment, jsonValue, lateSetting, refuseSetting, setting } from "./templates.ts";
+import { type Values, mapOf, mapTexts, numberOf, quoted } from "./values.ts";
+
+const KEYS = [
+  ..."target phases mode http defaults timeout tls variables payload ensure plugins environments".split(" "),
+  ..."processor engines engine ws apdex fake-data includeFiles bundling".split(" "),
+];
+const HTTP_KEYS = ["timeout", "defaults", "pool", "extendedMetrics", "distributedTracing"];
+const DEFAULTS_KEYS = ["headers", "cookie", "think", "strictCapture"];
+/** The first plugins work. The next only report, and the rest may change requests. */
+const OWN_PLUGINS = ["expect", "ensure", "apdex", "metrics-by-endpoint", "fake-data"];
+const REPORTING_PLUGINS = [
+  "prometheus",
+  "cloudwatch",
+  "publish-metrics",
+  "slack",
+  "memory-inspector",
+  "statsd",
+  "datadog",
+  "influxdb",
+];
+const DEFAULT_TIMEOUT_SECONDS = 10;
+/** Artillery asks for these codings unless a request has `gzip: false`. */
+const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
+/** Matches a template whose value differs between users. */
+const OF_A_USER = /\{\{(?!\{?\s*\$(?:env|processEnvironment|testId|random))/;
+
+export function settingsOf(
+  config: Values,
+  env: Environment,
+  endpoints: ReadonlySet<string>,
+  isForReport: boolean,
+  at: Place,
+): Settings {
+  const http = mapOf(config["http"]);
+  checkKeys(config, isForReport, at);
+  // Artillery takes each default from one of the two sections, and does not merge them.
+  const defaultOf = (key: string): Section =>
+    mapOf(http["defaults"])[key] === undefined
+      ? { values: mapOf(mapOf(config["defaults"])[key]), at: at.below("defaults", key) }
+      : { values: mapOf(mapOf(http["defaults"])[key]), at: at.below("http", "defaults", key) };
+  const headers = defaultOf("headers");
+  const only = (isOfUser: boolean): Section => ({
+    values: Object.fromEntries(
+      Object.entries(headers.values).filter(([, text]) => OF_A_USER.test(String(text)) === isOfUser),
+    ),
+    at: headers.at,
+  });
+  for (const { values, at: place } of [headers, defaultOf("cookie")])
+    for (const [name, text] of Object.entries(values)) noteEarlyTemplate(text, place.below(name));
+  const timeout = setting(config["timeout"] || http["timeout"] || DEFAULT_TIMEOUT_SECONDS, env);
+  if (numberOf(timeout) === null)
+    refuseSetting(timeout, "seconds", config["timeout"] ? at.below("timeout") : at.below("http", "timeout"));
+  const plugins = mapOf(config["plugins"]);
+  return {
+    env,
+    target: targetOf(String(config["target"] ?? ""), env),
+    timeoutMs: Math.round((numberOf(timeout) ?? DEFAULT_TIMEOUT_SECONDS) * 1000),
+    sharedHeaders: headers.at.gives({
+      "accept-encoding": ACCEPT_ENCODING,
+      ...convertedHeaders(only(false), configScope()),
+      ...tracingOf(http["distributedTracing"]),
+    }),
+    headers: only(true),
+    cookies: defaultOf("cookie"),
+    variables: mapOf(config["variables"]),
+    jitter: defaultOf("think").values["jitter"],
+    isCaptureStrict: [config, http].every((each) => mapOf(each["defaults"])["strictCapture"] !== false),
+    expect: "expect" in plugins ? mapOf(plugins["expect"]) : null,
+    endpoints,
+    byEndpoint: isForReport ? endpointOptions(plugins) : null,
+    ws: { values: mapOf(config["ws"]), at: at.below("ws") },
+  };
+}
+
+/** The path of a WebSocket target goes into the steps, so a variable that holds the whole URL is filled in now. */
+function targetOf(written: string, env: Environment): string {
+  const present = String(setting(written, env));
+  return written.startsWith("{{") && /^wss?:/.test(present) ? present : lateSetting(written);
+}
+
+export function checkKeys(config: Values, isForReport: boolean, at: Place): void {
+  const http = mapOf(config["http"]);
+  at.noteOthers(config, KEYS);
+  at.below("http").noteOthers(http, HTTP_KEYS);
+  at.below("defaults").noteOthers(mapOf(config["defaults"]), DEFAULTS_KEYS);
+  at.below("http", "defaults").noteOthers(mapOf(http["defaults"]), DEFAULTS_KEYS);
+  if (http["pool"] !== undefined)
+    at.below("http", "pool").note("the users share their connections in the plan too, but their number has no limit");
+  for (const name of Object.keys(mapOf(config["plugins"]))) {
+    const place = at.below("plugins", name);
+    if (REPORTING_PLUGINS.includes(name)) place.note("has no effect in the plan; loadswarm has its own outputs");
+    else if (name === "apdex" && !isForReport)
+      place.note("has no effect here; loadswarm artillery run prints the score");
+    else if (!OWN_PLUGINS.includes(name))
+      place.refuse(`${name} is a plugin that may change the requests; the plugins are ${OWN_PLUGINS.join(", ")}`);
+  }
+  for (const key of Object.keys(mapOf(config["tls"])))
+    if (key !== "rejectUnauthorized")
+      at.below("tls", key).note("was left out; a plan takes its certificates from the files under its key tls");
+}
+
+/** Artillery fills in the templates of `config` before any user exists. */
+export function noteEarlyTemplate(value: unknown, at: Place, isScript = false): void {
+  const text = JSON.stringify(value ?? null);
+  if (isScript) {
+    if (OF_A_USER.test(text))
+      at.note("is filled in before any user exists, as under Artillery; put it on the requests");
+  } else if (OF_A_USER.test(text))
+    at.note('has the value of each user\'s variable, whereas Artillery 2 sends "undefined" for it');
+  else if (/\{\{\s*\$random/.test(text))
+    at.note("is drawn anew in the plan, whereas Artillery draws it once for the run");
+}
+
+/** Returns the header of W3C Trace Context, with the prefix by which Artillery marks its traces. */
+function tracingOf(written: unknown): Values {
+  const { enabled = true, sampled = true, traceIdPrefix = "" } = mapOf(written);
+  if (!written || !enabled) return {};
+  const prefix =
+    String(traceIdPrefix)
+      .toLowerCase()
+      .replace(/[^\da-f]/g, "")
+      .slice(0, 8) || "a9";
+  const hex = (length: number): string => `{{ randomString(${length}, '0123456789abcdef') }}`;
+  return { traceparent: `00-${prefix}${hex(32 - prefix.length)}-${hex(16)}-${sampled ? "01" : "00"}` };
+}
+
+const TEST_ID: readonly [string, Value] = ["$testId", { expression: "run", kind: "plain" }];
+
+function configScope(): Scope {
+  return new Scope(new Map([TEST_ID]), new Map(), []);
+}
+
+/** Returns the variables that Artillery gives every user and that need no step. */
+export function builtInVariables(target: string, environment: string | null): Map<string, Value> {
+  const parts = target.split(/\{\{ (env\.\w+) \}\}/).map((part, i) => (i % 2 === 0 ? quoted(part) : part));
+  const variables = new Map([TEST_ID]);
+  variables.set("target", { expression: parts.length === 1 ? parts[0]! : `concat(${parts.join(", ")})`, kind: "text" });
+  if (environment !== null) variables.set("$environment", { expression: quoted(environment), kind: "text" });
+  return variables;
+}
+
+/** Returns `$uuid` and `config.variables`. Each user draws one element of a variable that is a list. */
+export function deferredVariables(variables: unknown, at: Place): Map<string, Deferred> {
+  const deferred = new Map<string, Deferred>();
+  deferred.set("$uuid", { valueOf: () => "{{ uuid }}", isSampled: false, kind: "plain" });
+  for (const [name, written] of Object.entries(mapOf(variables))) {
+    const choices = Array.isArray(written) ? written : [written];
+    if (choices.length === 0) continue;
+    const valueOf = (): unknown => {
+      mapTexts(written, (text) => /\{\{\s*\$random/.test(text) && noteEarlyTemplate(text, at.below(name)));
+      return jsonValue(choices.length === 1 ? choices[0] : choices, configScope(), at.below(name), "") ?? "undefined";
+    };
+    const isPlain = choices.every((each) => !isMap(each) && !Array.isArray(each) && /^[\w.-]+$/.test(String(each)));
+    deferred.set(name, { valueOf, isSampled: choices.length > 1, kind: isPlain ? "plain" : "any" });
+  }
+  return deferred;
+}

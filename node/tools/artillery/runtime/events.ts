@@ -1,0 +1,78 @@
+// Records Artillery's counters, rates and histograms: those of its engines, and those that a processor emits.
+
+import { EventEmitter } from "node:events";
+import type { Recorder } from "../../../engine/recording/recorder.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { ARTILLERY_NAME, ARTILLERY_SERIES } from "../../../metrics/series/artillery.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { customMetricName } from "../plan/names.ts";
+
+type Kind = keyof typeof ARTILLERY_SERIES;
+
+/** There are only a few of these names, and they keep their series if made-up names fill the run's. */
+const FIXED_NAME = /^(?:(?:http|websocket|vusers|apdex)\.[\w.]{1,30}|plugins\.expect\.\w+)$/;
+/** Artillery cuts names to this length too. */
+const MAX_NAME_LENGTH = 1024;
+/** Names with an id in them never repeat, so the slots of further names are looked up each time. */
+const MAX_CACHED_NAMES = 10_000;
+
+export class Metrics {
+  /** The functions of a processor get this emitter. */
+  readonly emitter = new EventEmitter();
+  readonly #series: Recorder;
+  readonly #scenario: string | null;
+  readonly #slots = { counter: new Map<string, number>(), rate: new Map(), histogram: new Map() };
+  readonly #custom = new Map<string, number>();
+
+  /** Without a scenario nothing is recorded, because Artillery's report leaves out `before` and `after`. */
+  constructor(series: Recorder, scenario: string | null) {
+    this.#series = series;
+    this.#scenario = scenario;
+    const emitted = (kind: Kind) => (name: unknown, value: unknown) =>
+      this.#emitted(kind, String(name), kind === "rate" ? 1 : Number(value));
+    this.emitter
+      .setMaxListeners(0)
+      .on("counter", emitted("counter"))
+      .on("rate", emitted("rate"))
+      .on("histogram", emitted("histogram"))
+      .on("summary", emitted("histogram"))
+      .on("customStat", ({ stat, value }) => emitted("histogram")(stat, value))
+      .on("error", (code) => this.count(`errors.${code}`));
+  }
+
+  count(name: string, amount = 1): void {
+    if (this.#scenario !== null) this.#series.add(this.#slotOf("counter", name), amount);
+  }
+
+  tick(name: string): void {
+    if (this.#scenario !== null) this.#series.add(this.#slotOf("rate", name), 1);
+  }
+
+  observe(name: string, value: number): void {
+    if (this.#scenario !== null) this.#series.observe(this.#slotOf("histogram", name), value);
+  }
+
+  /** What a processor emits is also a custom metric, which thresholds, the summary and remote write see. */
+  #emitted(kind: Kind, name: string, value: number): void {
+    if (this.#scenario === null) return;
+    const record = kind === "histogram" ? "observe" : "add";
+    this.#series[record](this.#slotOf(kind, name), value);
+    let slot = this.#custom.get(record + name);
+    if (slot === undefined) {
+      if (this.#custom.size >= LIMITS.customMetrics) return;
+      const key = seriesKey(customMetricName(name), reservedTags({ scenario: this.#scenario }));
+      this.#custom.set(record + name, (slot = this.#series.intern(key, kind === "histogram" ? "trend" : "counter")));
+    }
+    this.#series[record](slot, value);
+  }
+
+  #slotOf(kind: Kind, name: string): number {
+    const slots: Map<string, number> = this.#slots[kind];
+    let slot = slots.get(name);
+    if (slot !== undefined) return slot;
+    const tag = { name: ARTILLERY_NAME, value: name.slice(0, MAX_NAME_LENGTH), isReserved: FIXED_NAME.test(name) };
+    slot = this.#series.intern(seriesKey(ARTILLERY_SERIES[kind], [tag]), kind === "histogram" ? "trend" : "counter");
+    if (slots.size < MAX_CACHED_NAMES) slots.set(name, slot);
+    return slot;
+  }
+}

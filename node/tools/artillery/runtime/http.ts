@@ -1,0 +1,220 @@
+// Runs the requests of Artillery's HTTP engine with their hooks and plugins, in Artillery's order.
+
+import { randomUUID } from "node:crypto";
+import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
+import { itemsOf, type Loose } from "./bundle.ts";
+import { applyCaptures } from "./captures.ts";
+import { compileExpression } from "./expression.ts";
+import { sequenceOf } from "./flow.ts";
+import { countApdex, verdictsOf } from "./plugins.ts";
+import { fillParams, requestOf, withTarget } from "./request.ts";
+import { fill, isPlain } from "./templates.ts";
+import { type Scope, Step } from "./test.ts";
+import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
+import { type Convention, Failure, type Task, type User } from "./user.ts";
+
+const DEFAULT_REDIRECTS = 10;
+const BEFORE: Convention = { failsWithResult: true };
+const AFTER: Convention = { failsWithResult: true, isUnguarded: true };
+
+export function httpFlowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
+  const calls = (hook: string): Loose[] => itemsOf(scenario[hook]).map((name) => ({ function: name }));
+  return sequenceOf([...calls("beforeScenario"), ...scenario["flow"], ...calls("afterScenario")], scope, (written) => {
+    const request = new RequestStep(written, scenario, scope, tags);
+    return (user) => request.run(user);
+  });
+}
+
+/** Plugins act after the hooks of the scenario and before those of the request, in the order of the file. */
+interface Hooks {
+  readonly ofScenario: readonly string[];
+  readonly own: readonly string[];
+}
+
+class RequestStep {
+  readonly #scope: Scope;
+  readonly #method: string;
+  /** All users get the same maps under `json` and `headers`, so what a hook changes in them stays, as under Artillery. */
+  readonly #written: Loose;
+  readonly #step: Step;
+  readonly #hooks: { readonly before: Hooks; readonly after: Hooks; readonly onError: readonly string[] };
+  readonly #plugins: readonly string[];
+  readonly #isWanted: (user: User) => unknown;
+  readonly #byEndpoint: Loose;
+  readonly #prefix: string;
+  /** The plugin's name for the latest URL and name, which the next request most likely has too. */
+  #latest = { url: "", name: undefined as unknown, endpoint: "" };
+
+  constructor(step: Loose, scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>) {
+    const [key] = Object.keys(step) as [string];
+    const written: Loose = (this.#written = isPlain(step[key]) ? step[key] : { url: step[key] });
+    const url = String(written["url"] ?? written["uri"]);
+    const hooks = (name: string): Hooks => ({ ofScenario: itemsOf(scenario[name]), own: itemsOf(written[name]) });
+    this.#scope = scope;
+    this.#method = key.toUpperCase();
+    this.#hooks = {
+      before: hooks("beforeRequest"),
+      after: hooks("afterResponse"),
+      onError: itemsOf(scenario["onError"]),
+    };
+    this.#plugins = [...new Set([...Object.keys(scope.plugins), "metrics-by-endpoint"])];
+    this.#isWanted = conditionOf(written, scope);
+    this.#byEndpoint = endpointOptions(scope.plugins);
+    this.#prefix = endpointPrefix(scope.plugins);
+    const names = [
+      this.#endpointOf(withTarget(url, scope.config), written["name"]),
+      written["name"],
+      url.split("?")[0],
+    ];
+    const selected = scope.plan.thresholds.map((threshold) => threshold.tags["endpoint"]);
+    const endpoint = names.map((name) => String(name).replace(/[{}]/g, "")).find((name) => selected.includes(name));
+    const name = String(written["name"] ?? `${this.#method} ${url.split("?")[0]}`).slice(0, 200);
+    this.#step = new Step(
+      ...scope.baseOf(name, "http", { ...tags, method: this.#method, ...(endpoint && { endpoint }) }),
+    );
+  }
+
+  async run(user: User): Promise<void> {
+    if (!this.#isWanted(user)) return;
+    const { config, timeoutSeconds } = this.#scope;
+    const written = this.#written;
+    const url = withTarget(written["url"] || written["uri"], config);
+    const params: Loose = { ...written, url, method: this.#method, timeout: timeoutSeconds, uuid: randomUUID() };
+    const { before, after } = this.#hooks;
+    if (before.ofScenario.length > 0) await this.#callAll(before.ofScenario, [params], BEFORE, user);
+    const isGrouped = this.#byEndpoint["groupDynamicURLs"] ?? true;
+    const grouped = isGrouped ? this.#endpointOf(params["url"], params["name"]) : null;
+    if (before.own.length > 0) await this.#callAll(before.own, [params], BEFORE, user);
+    fillParams(params, written, user);
+    const endpoint = grouped ?? this.#endpointOf(params["url"], params["name"]);
+    let result: Result;
+    try {
+      result = await this.#send(params, user);
+    } catch (error) {
+      if (error instanceof Failure) await this.#onError(error, params, endpoint, user);
+      throw error;
+    }
+    const isCaptured = written["capture"] !== undefined || written["match"] !== undefined;
+    const isRead = isCaptured || this.#plugins.includes("expect") || after.ofScenario.length + after.own.length > 0;
+    const response = isRead ? this.#responseOf(result, params) : {};
+    const missed = isCaptured ? applyCaptures(written, response["body"], response["headers"], user) : null;
+    if (after.ofScenario.length > 0) await this.#callAll(after.ofScenario, [params, response], AFTER, user);
+    for (const plugin of this.#plugins) {
+      if (plugin === "expect") this.#expect(params, response, result, user);
+      else if (plugin === "apdex") countApdex(result.exchange, apdexThresholdMs(config), this.#scope.metrics);
+      else if (plugin === "metrics-by-endpoint" && endpoint !== "") this.#count(endpoint, result);
+    }
+    if (after.own.length > 0) await this.#callAll(after.own, [params, response], AFTER, user);
+    if (missed !== null) throw new Failure(this.#step.name, FAILED_CAPTURE, missed);
+  }
+
+  async #callAll(hooks: readonly string[], args: readonly unknown[], how: Convention, user: User): Promise<void> {
+    const all = [...args, user.context, this.#scope.metrics.emitter];
+    for (const hook of hooks) await user.call(fill(hook, user.context), all, how);
+  }
+
+  #send(params: Loose, user: User): Promise<Result> {
+    const { context } = user;
+    const { request, url } = requestOf(params, this.#step.name, user);
+    const hasOwn = isPlain(params["cookie"]);
+    if (hasOwn || context["_defaultCookie"] !== undefined) {
+      const cookies = Object.entries({ ...context["_defaultCookie"], ...(hasOwn && params["cookie"]) });
+      user.session.cookies.store(
+        url,
+        cookies.map(([name, value]) => `${name}=${fill(value, context)}`),
+      );
+    }
+    const maxRedirects = params["followRedirect"] ? (params["maxRedirects"] ?? DEFAULT_REDIRECTS) : 0;
+    const sendsCookies = hasOwn || user.usesCookies || context["_enableCookieJar"] === true;
+    return transfer(request, { step: this.#step, maxRedirects, isOfFlow: true, sendsCookies }, user);
+  }
+
+  async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {
+    // Artillery tells no hook of a URL that it does not even try.
+    if (code.startsWith("Invalid URL")) return;
+    const { metrics } = this.#scope;
+    const error = Object.assign(new Error(reason), { code });
+    for (const hook of this.#hooks.onError)
+      await user.call(hook, [error, params, user.context, metrics.emitter], { givesValue: true });
+    if (endpoint !== "") metrics.count(`${this.#prefix}.${endpoint}.errors.${code}`);
+  }
+
+  /** Returns the parts of Node's IncomingMessage that hooks read. */
+  #responseOf({ request, exchange }: Result, params: Loose): Loose {
+    const rawHeaders = exchange.headers!();
+    const headers: Loose = {};
+    for (let i = 0; i < rawHeaders.length; i += 2) {
+      const [name, value] = [rawHeaders[i]!.toLowerCase(), rawHeaders[i + 1]!];
+      if (name === "set-cookie") (headers[name] ??= []).push(value);
+      else headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
+    }
+    const isEncoded = headers["content-encoding"] !== undefined && params["gzip"] !== false;
+    const phases = phasesOf(exchange);
+    const end = Date.now();
+    const url = request.origin + request.path;
+    return {
+      statusCode: exchange.status,
+      statusMessage: exchange.statusLine!().slice("HTTP/1.1 200 ".length),
+      headers,
+      rawHeaders,
+      body: (isEncoded ? contentOf(exchange, this.#step.name) : exchange.body).toString(),
+      url,
+      requestUrl: params["url"],
+      timings: { start: end - phases.total, response: end - phases.download, end, phases },
+      req: { method: request.method, path: request.path },
+      request: { requestUrl: url, options: params },
+    };
+  }
+
+  #expect(params: Loose, response: Loose, { request, exchange }: Result, user: User): void {
+    const { metrics, plugins, context } = this.#scope;
+    const options: Loose = plugins["expect"] ?? {};
+    const verdicts = verdictsOf(params["expect"], response, options, user.context);
+    for (const { type, check, passed } of verdicts) {
+      const counter = passed ? "plugins.expect.ok" : "plugins.expect.failed";
+      metrics.count(counter);
+      metrics.count(`${counter}.${type}`);
+      this.#step.check(`${this.#step.name}: ${check}`, passed, request, exchange);
+      context.observer?.onCheck(check, passed, null);
+    }
+    if (!options["reportFailuresAsErrors"] || verdicts.every(({ passed }) => passed)) return;
+    const name = (options["useOnlyRequestNames"] && params["name"]) || params["url"];
+    throw new Failure(this.#step.name, `Failed expectations for request ${name}`, "an expectation failed");
+  }
+
+  #count(endpoint: string, { exchange }: Result): void {
+    const { metrics } = this.#scope;
+    const timing = exchange.header("server-timing");
+    if (timing !== null)
+      metrics.observe(
+        `${this.#prefix}.server-timing.${endpoint}`,
+        Number(/total;dur=([\d.]+)/i.exec(timing)?.[1] ?? -1),
+      );
+    metrics.count(`${this.#prefix}.${endpoint}.codes.${exchange.status}`);
+    metrics.observe(`${this.#prefix}.response_time.${endpoint}`, firstByteMsOf(exchange));
+  }
+
+  #endpointOf(url: unknown, name: unknown): string {
+    if (url !== this.#latest.url || name !== this.#latest.name) {
+      const endpoint = endpointName(String(url), name, this.#scope.config["target"], this.#byEndpoint);
+      this.#latest = { url: String(url), name, endpoint };
+    }
+    return this.#latest.endpoint;
+  }
+}
+
+/** `ifTrue` is an expression or the name of a function. As under Artillery, the request is sent if either is at fault. */
+function conditionOf({ probability, ifTrue }: Loose, { test }: Scope): (user: User) => unknown {
+  let expression: ReturnType<typeof compileExpression> | undefined;
+  return ({ context: { vars } }) => {
+    if (probability !== undefined && Math.random() * 100 >= (Number(probability) || 0)) return false;
+    if (ifTrue === undefined) return true;
+    try {
+      const { exports } = test.processor;
+      if (ifTrue in exports) return exports[ifTrue](vars);
+      return (expression ??= compileExpression(String(ifTrue)))((name) => vars[name]);
+    } catch {
+      return true;
+    }
+  };
+}

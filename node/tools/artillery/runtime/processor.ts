@@ -1,0 +1,235 @@
+// Evaluates a compiled processor, once for all users of a thread, and finds the places of its errors in the user's files.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import crypto from "node:crypto";
+import { format, promisify } from "node:util";
+import { compileFunction } from "node:vm";
+import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
+import type { LogLine } from "../../../engine/base/resources.ts";
+import { hardenRealm } from "../../../engine/javascript/hardening.ts";
+import { ARTILLERY_VERSION } from "../plan/names.ts";
+import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
+import { type Files, fsModule } from "./files.ts";
+
+/** Code of the processor runs on behalf of a user, also when a timer or a promise continues it. */
+export interface Owner {
+  /** Maps each timer that has yet to fire to the time, as `performance.now()` has it, until which it is worth waiting for. */
+  readonly timers: Map<unknown, number>;
+  /** The processor has thrown where nothing catches it. */
+  onUncaught(error: unknown): void;
+}
+
+export const owners = new AsyncLocalStorage<Owner>();
+
+export type Fetch = (owner: Owner, input: unknown, init: unknown) => Promise<Response>;
+
+export interface Surroundings {
+  readonly env: Record<string, string>;
+  readonly files: Files;
+  log(line: LogLine): void;
+  /** This is absent while the publisher inspects the processor, when there is no user. */
+  readonly fetch?: Fetch;
+}
+
+/** A function that keeps a timer or a WebSocket busy fails if it has not called back after this time. */
+export const MAX_CALLBACK_WAIT_MS = 600_000;
+/** An interval never ends by itself, so it excuses a function only for this long. */
+const MAX_POLLING_MS = 30_000;
+
+const FILENAME = "artillery-processor";
+const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?artillery-processor:(\d+):(\d+)\)?$/gm;
+
+/** These globals of Node only compute. They are passed as parameters, which are much faster to read than a proxy. */
+const STANDARD_NAMES = `AbortController AbortSignal AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array
+  Blob Boolean Buffer DOMException DataView Date Error EvalError Event EventTarget Float32Array Float64Array Function
+  Infinity Int16Array Int32Array Int8Array Intl Iterator JSON Map Math NaN Number Object Promise Proxy RangeError
+  ReferenceError Reflect RegExp Set String Symbol SyntaxError TextDecoder TextEncoder TypeError URIError URL
+  URLSearchParams Uint16Array Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakRef WeakSet atob btoa clearImmediate
+  decodeURI decodeURIComponent encodeURI encodeURIComponent escape isFinite isNaN parseFloat parseInt performance
+  queueMicrotask setImmediate structuredClone undefined unescape`.split(/\s+/);
+/** Node loads a library for each of these when it is first read. */
+const LAZY_NAMES = ["File", "FormData", "Headers", "ReadableStream", "Request", "Response"];
+
+export class Processor {
+  /** The exports are complete once `ready` has resolved. */
+  exports: Loose = {};
+  isReady = false;
+  /** This rejects if the code of the modules throws. */
+  readonly ready: Promise<void>;
+  readonly #compiled: CompiledProcessor;
+  readonly #surroundings: Surroundings;
+  readonly #descriptions = new Map<string, string>();
+  #map: TraceMap | undefined;
+
+  constructor(compiled: CompiledProcessor, surroundings: Surroundings) {
+    this.#compiled = compiled;
+    this.#surroundings = surroundings;
+    hardenRealm();
+    process.on("unhandledRejection", (error) => this.#onUncaught(error));
+    process.on("uncaughtException", (error) => {
+      if (!String(error?.stack).includes(FILENAME)) throw error;
+      this.#onUncaught(error);
+    });
+    this.ready = Promise.try(() => this.#evaluate());
+    this.ready.catch(() => {});
+  }
+
+  /** Returns the message of something that was thrown, followed by its stack in the user's files. */
+  describe(error: unknown): string {
+    if (!(error instanceof Error)) return format("%s", error);
+    const stack = `${error.message}\n${error.stack}`;
+    if (this.#descriptions.size > 1000) this.#descriptions.clear();
+    return this.#descriptions.getOrInsertComputed(stack, () => {
+      const frames = Array.from(stack.matchAll(STACK_FRAME), ([, name, line, column]) => {
+        const place = this.#locate(Number(line), Number(column) - 1);
+        return name === undefined || place === "" ? place : `${name.replace(/^(?:\w+\.)+| \[as .*/g, "")} (${place})`;
+      });
+      return [String(error), ...frames.filter((frame) => frame !== "")].join("\n    at ");
+    });
+  }
+
+  /** Returns where an exported function stands, or "" if it has no text of its own. */
+  placeOf(name: string): string {
+    return this.#descriptions.getOrInsertComputed(name, () => {
+      const { code } = this.#compiled;
+      const index = code.indexOf(String(this.exports[name]));
+      const lines = code.slice(0, index).split("\n");
+      return index < 0 ? "" : this.#locate(lines.length, lines.at(-1)!.length);
+    });
+  }
+
+  #locate(line: number, column: number): string {
+    const map = (this.#map ??= new TraceMap(this.#compiled.map));
+    let found = originalPositionFor(map, { line, column });
+    if (found.source === null) found = originalPositionFor(map, { line, column, bias: LEAST_UPPER_BOUND });
+    // The loader's own modules have names that begin with a namespace.
+    if (found.source === null || /^(?:node:|<)/.test(found.source)) return "";
+    return `${decodeURI(found.source)}:${found.line}:${found.column + 1}`;
+  }
+
+  #onUncaught(error: unknown): void {
+    const owner = owners.getStore();
+    if (owner === undefined) this.#surroundings.log({ level: "error", text: this.describe(error) });
+    else owner.onUncaught(error);
+  }
+
+  /** The code is strict, so that `this` never is the real global object. The proxy still lets it assign to new names. */
+  #evaluate(): Promise<void> {
+    const globals = this.#globals();
+    const scope = new Proxy(globals, { has: () => true });
+    const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;
+    const options = { filename: FILENAME, lineOffset: -1 };
+    // The body must parse on its own, or it could close the function around it and continue outside of the scope.
+    compileFunction(body, [], options);
+    const enclosed = `with (scope) return function (${HOST}, ${STANDARD_NAMES.join(", ")}) { ${body} };`;
+    const run = compileFunction(enclosed, ["scope"], options)(scope) as (...values: unknown[]) => Promise<void>;
+    const fs = fsModule(this.#surroundings.files, this.#compiled.cwd);
+    const substitutes: Loose = { fs, "fs/promises": fs["promises"], process: globals["process"] };
+    const host = {
+      module: (name: string): unknown =>
+        COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : (substitutes[name] ?? refused(name)),
+      // As under Artillery, the members of a default export count as exports.
+      done: (exported: Loose): void => {
+        this.exports = { __proto__: null, ...exported["default"], ...exported };
+        this.isReady = true;
+      },
+    };
+    return run(host, ...STANDARD_NAMES.map((name) => globals[name]));
+  }
+
+  #globals(): Loose {
+    const { env, log } = this.#surroundings;
+    const printer =
+      (level: LogLine["level"]) =>
+      (...args: unknown[]) =>
+        log({ level, text: format(...args).replace(/\n$/, "") });
+    const [info, error] = [printer("info"), printer("error")];
+    const silent = "assert count group groupEnd time timeEnd".split(" ").map((name) => [name, () => {}]);
+    const globals: Loose = {
+      __proto__: null,
+      ...Object.fromEntries(STANDARD_NAMES.map((name) => [name, Reflect.get(globalThis, name)])),
+      ...this.#timers(),
+      crypto: crypto.webcrypto,
+      console: {
+        ...Object.fromEntries([...silent, ...["log", "info", "dir", "table", "trace"].map((name) => [name, info])]),
+        debug: printer("debug"),
+        warn: printer("warn"),
+        error,
+      },
+      artillery: { log: info, version: ARTILLERY_VERSION },
+      process: { ...PROCESS, env, cwd: () => this.#compiled.cwd, stdout: { write: info }, stderr: { write: error } },
+      fetch: async (input: unknown, init: unknown) => {
+        const owner = owners.getStore();
+        if (owner === undefined) throw new Error("fetch works only in the functions of a processor; use `before`");
+        return this.#surroundings.fetch!(owner, input, init);
+      },
+      require: (name: string): never => {
+        throw new Error(`require("${name}") works only with a name that is written in the code`);
+      },
+    };
+    for (const name of LAZY_NAMES)
+      Object.defineProperty(globals, name, { get: () => Reflect.get(globalThis, name), set() {}, configurable: true });
+    return Object.assign(globals, { global: globals, globalThis: globals, self: globals });
+  }
+
+  #timers(): Loose {
+    const start =
+      (native: typeof setTimeout) =>
+      (callback: (...args: unknown[]) => void, delayMs?: number, ...args: unknown[]): NodeJS.Timeout => {
+        const timers = owners.getStore()?.timers;
+        const timer: NodeJS.Timeout = native(() => {
+          if (native === setTimeout) timers?.delete(timer);
+          try {
+            callback(...args);
+          } catch (error) {
+            this.#onUncaught(error);
+          }
+        }, delayMs);
+        const waitMs =
+          native !== setTimeout ? MAX_POLLING_MS : Number(delayMs) > MAX_CALLBACK_WAIT_MS ? 0 : MAX_CALLBACK_WAIT_MS;
+        timers?.set(timer, performance.now() + waitMs);
+        return timer;
+      };
+    const clear = (timer: NodeJS.Timeout): void => {
+      owners.getStore()?.timers.delete(timer);
+      clearTimeout(timer);
+    };
+    const once = start(setTimeout);
+    const pause = (delayMs: number, value: unknown): Promise<unknown> =>
+      new Promise((end) => once(end, delayMs, value));
+    return {
+      setTimeout: Object.assign(once, { [promisify.custom]: pause }),
+      setInterval: start(setInterval as typeof setTimeout),
+      clearTimeout: clear,
+      clearInterval: clear,
+    };
+  }
+}
+
+const PROCESS = {
+  argv: [],
+  pid: process.pid,
+  platform: process.platform,
+  version: process.version,
+  versions: { node: process.versions.node },
+  hrtime: process.hrtime,
+  uptime: () => process.uptime(),
+  memoryUsage: () => process.memoryUsage(),
+  nextTick: (callback: () => void, ...args: unknown[]) => process.nextTick(callback, ...args),
+  // A thread is ended without an event, so a listener would never be called.
+  on() {},
+  once() {},
+  emitWarning() {},
+  exit(code = 0): never {
+    throw new Error(`the processor called process.exit(${code})`);
+  },
+};
+
+/** A package may import a module that it does not use on the way that the processor takes, so only a use throws. */
+function refused(name: string): unknown {
+  const refuse = (): never => {
+    throw new Error(refusedModuleText(name));
+  };
+  const get = (_: unknown, key: string | symbol): unknown => (key === "__esModule" ? undefined : refuse());
+  return new Proxy(function () {}, { get, apply: refuse, construct: refuse, ownKeys: () => ["prototype"] });
+}

@@ -1,0 +1,179 @@
+// Turns the parameters of an Artillery request, as its hooks have left them, into a request for a driver.
+
+import { randomBytes } from "node:crypto";
+import { basename, dirname, resolve } from "node:path";
+import { stringify } from "node:querystring";
+import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
+import { REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
+import type { Loose } from "./bundle.ts";
+import { fill, isPlain } from "./templates.ts";
+import { Failure, type User } from "./user.ts";
+
+/** Artillery's HTTP client gives this code to a request that it refuses to send. */
+const REFUSED = "ERR_GOT_REQUEST_ERROR";
+const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
+const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
+const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
+const OWN_CONNECTION: HttpOptions = { pool: "per-iteration" };
+export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared" };
+
+export function withTarget(url: unknown, config: Loose): unknown {
+  return typeof url === "string" && url.startsWith("/") ? config["target"] + url : url;
+}
+
+/** Fills in the templates of `params` in place, because later hooks see them so. `written` is the step in the file. */
+export function fillParams(params: Loose, written: Loose, { context, scope: { config } }: User): void {
+  if (params["json"]) {
+    params["json"] = fill(params["json"], context);
+    if ("body" in params) delete params["body"];
+  } else if (params["body"]) params["body"] = fill(params["body"], context);
+  if (context.vars["$loopElement"]) context.vars["$loopElement"] = fill(context.vars["$loopElement"], context);
+  if (params["name"]) params["name"] = fill(params["name"], context);
+  params["url"] = withTarget(fill(fill(params["uri"] || params["url"], context), context), config);
+  params["followRedirect"] ??= true;
+  if (written["qs"]) params["searchParams"] = stringify(fill(written["qs"], context));
+  if (written["form"]) params["form"] = fill({ ...params["form"] }, context);
+  const headers: Loose = {};
+  for (const each of [
+    config["http"]?.defaults?.headers || config["defaults"]?.headers,
+    written["headers"],
+    params["headers"],
+  ])
+    for (const name in each) headers[name.toLowerCase()] = each[name];
+  for (const name in headers) headers[name] = fill(headers[name], context);
+  params["headers"] = headers;
+}
+
+/** @throws Failure if the request cannot be sent */
+export function requestOf(params: Loose, step: string, user: User): { request: PreparedRequest; url: URL } {
+  const { context, scope } = user;
+  const refuse = (reason: string, code = REFUSED): never => {
+    throw new Failure(step, code, `not sent: ${reason}`);
+  };
+  const url = /^https?:/i.test(params["url"]) ? URL.parse(params["url"]) : null;
+  if (url === null) return refuse("the URL is not a valid HTTP URL", `Invalid URL - ${params["url"]}`);
+  if (params["searchParams"] !== undefined) url.search = new URLSearchParams(params["searchParams"]).toString();
+  const method = String(params["method"]).toUpperCase();
+  const headers: Loose = { ...params["headers"] };
+  const body = bodyOf(params, headers, user, refuse);
+  if (body !== null && (method === "HEAD" || (method === "GET" && !params["allowGetBody"])))
+    refuse(`a ${method} request has a body${method === "GET" ? ", which needs allowGetBody: true" : ""}`);
+  if (params["gzip"] !== false) headers["accept-encoding"] ??= ACCEPT_ENCODING;
+  const { auth, username = decodeURIComponent(url.username), password = decodeURIComponent(url.password) } = params;
+  const [name = "", secret = ""] = isPlain(auth)
+    ? [fill(auth["user"], context), fill(auth["pass"], context)]
+    : [username, password];
+  if (name || secret) headers["authorization"] = `Basic ${Buffer.from(`${name}:${secret}`).toString("base64")}`;
+  const tracing: unknown = scope.config["http"]?.distributedTracing;
+  if (tracing && (tracing as Loose)["enabled"] !== false) headers["traceparent"] = traceparentOf(tracing);
+  const timeoutMs = Math.ceil((Number(params["timeout"]) || scope.timeoutSeconds) * 1000);
+  return { request: prepared(method, url, headerList(headers, user, refuse), body, timeoutMs, user), url };
+}
+
+export function prepared(
+  method: string,
+  url: URL,
+  headers: readonly string[],
+  body: PreparedRequest["body"],
+  timeoutMs: number,
+  { scope }: User,
+): PreparedRequest {
+  const http = scope.config["http"]?.pool === undefined ? OWN_CONNECTION : SHARED_CONNECTIONS;
+  const { network } = scope;
+  const path = url.pathname + url.search;
+  return {
+    method,
+    origin: url.origin,
+    path,
+    headers,
+    body,
+    timeoutMs,
+    keepBody: true,
+    keepHeaders: true,
+    http,
+    network,
+  };
+}
+
+/** A header without a value is left out, and a list gives one line for each element. */
+export function headerList(
+  headers: Loose,
+  { scope }: User,
+  refuse: (reason: string, code?: string) => never,
+): string[] {
+  const list: string[] = [];
+  for (const name in headers) {
+    const value: unknown = headers[name];
+    if (value === undefined || name === "content-length" || name === "connection") continue;
+    if (REFUSED_HEADERS.has(name)) {
+      scope.logOnce(`The header ${name} is not sent, because the HTTP client manages its connections.`);
+      continue;
+    }
+    if (!TOKEN.test(name)) refuse("the name of a header has a character that HTTP forbids", "ERR_INVALID_HTTP_TOKEN");
+    if (value === null) refuse(`header ${name} is null`);
+    for (const each of Array.isArray(value) ? value : [value]) {
+      if (FORBIDDEN.test(each)) refuse(`header ${name} has a character that HTTP forbids`, "ERR_INVALID_CHAR");
+      list.push(name, String(each));
+    }
+  }
+  return list;
+}
+
+function bodyOf(params: Loose, headers: Loose, user: User, refuse: (reason: string) => never): PreparedRequest["body"] {
+  const { json, form, formData, body } = params;
+  if (json !== undefined) {
+    headers["content-type"] ??= "application/json";
+    return JSON.stringify(json);
+  }
+  if (formData) {
+    const boundary = `--------------------------${randomBytes(12).toString("hex")}`;
+    headers["content-type"] ??= `multipart/form-data; boundary=${boundary}`;
+    const parts = Object.entries(formData).flatMap(([name, part]) => partOf(boundary, name, part, user, refuse));
+    return [...parts, Buffer.from(`--${boundary}--\r\n`)];
+  }
+  if (form !== undefined) {
+    headers["content-type"] ??= "application/x-www-form-urlencoded";
+    return new URLSearchParams(form).toString();
+  }
+  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return body ?? null;
+  return fileOf(body?.path, user) ?? refuse("the body is neither text nor bytes; use json for a map");
+}
+
+/** A stream of the processor's `fs` stands for its file. */
+function fileOf(path: unknown, { scope }: User): Uint8Array | null {
+  return typeof path === "string" ? scope.test.files.read(path) : null;
+}
+
+function partOf(
+  boundary: string,
+  name: string,
+  written: unknown,
+  user: User,
+  refuse: (why: string) => never,
+): Uint8Array[] {
+  const { variables, mediaTypes } = user.scope.test.bundle;
+  const part: Loose = fill(written, user.context);
+  const { fromFile, contentType, value = part } = isPlain(part) ? part : ({} as Loose);
+  const path: string | undefined = fromFile ? resolve(dirname(variables["$scenarioFile"]), fromFile) : value?.path;
+  const file = fileOf(path, user);
+  if (path !== undefined && file === null)
+    refuse(`${basename(path)} is not a file of the run; see config.includeFiles`);
+  const bytes = file ?? (value instanceof Uint8Array ? value : null);
+  const type: unknown = contentType ?? (bytes && (mediaTypes[path ?? ""] ?? "application/octet-stream"));
+  const quoted = (text: string): string => `"${text.replace(/["\r\n]/g, encodeURIComponent)}"`;
+  const head =
+    `--${boundary}\r\nContent-Disposition: form-data; name=${quoted(name)}` +
+    `${path === undefined ? "" : `; filename=${quoted(basename(path))}`}\r\n${type ? `Content-Type: ${type}\r\n` : ""}\r\n`;
+  return [Buffer.from(head), bytes ?? Buffer.from(String(value)), Buffer.from("\r\n")];
+}
+
+/** Returns the header of W3C Trace Context, with the prefix by which Artillery marks its traces. */
+function traceparentOf({ sampled = true, traceIdPrefix = "" }: Loose): string {
+  const prefix =
+    String(traceIdPrefix)
+      .toLowerCase()
+      .replace(/[^\da-f]/g, "")
+      .slice(0, 8) || "a9";
+  const random = randomBytes(24).toString("hex");
+  return `00-${prefix}${random.slice(prefix.length, 32)}-${random.slice(32)}-${sampled ? "01" : "00"}`;
+}

@@ -1,0 +1,198 @@
+// Starts the users of an Artillery file with JavaScript, and runs its `before` and `after`.
+
+import { randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Phase, PhaseResult } from "../../../engine/base/resources.ts";
+import { Dealer } from "../../../engine/data/dealer.ts";
+import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
+import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
+import { Session } from "../../../engine/session/session.ts";
+import type { Plan } from "../../../plan/types.ts";
+import type { Loose, Payload } from "./bundle.ts";
+import { fetchFor } from "./fetch.ts";
+import { httpFlowOf } from "./http.ts";
+import { fakeFunctions } from "./plugins.ts";
+import type { Fetch } from "./processor.ts";
+import { fill, FUNCTIONS } from "./templates.ts";
+import { loadTest, Scope, type Test } from "./test.ts";
+import { type Task, User } from "./user.ts";
+
+const require = createRequire(import.meta.url);
+
+/** The users get what `before` has left in its variables and in `process.env`. */
+interface Inherited {
+  readonly vars?: Loose;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+/** The scenarios of a run have the same resources in one thread, and so share the state of the processor. */
+const loaded = new WeakMap<object, Test>();
+
+function testOf(plan: Plan, { resources, run }: SessionContext): Test {
+  const fetch: Fetch = (user, input, init) => fetchFor(user as User, input, init);
+  return loaded.getOrInsertComputed(resources!, () => loadTest(plan, resources!, run, fetch));
+}
+
+export class ArtilleryRunner implements Runner {
+  readonly #scope: Scope;
+  readonly #flows: readonly Task[];
+  readonly #dealer: Dealer;
+  readonly #contexts: Contexts;
+  readonly #sessions = new Map<number, Session>();
+
+  constructor(plan: Plan, context: SessionContext, skipsThinking = false) {
+    const scope = (this.#scope = new Scope(testOf(plan, context), plan, context, null, skipsThinking));
+    const { scenarios } = scope.test.bundle;
+    this.#flows = scenarios.map((scenario) => {
+      const name = String(scenario["name"] || scenario["index"]);
+      const flow = flowOf(scenario, scope, scenarios.length === 1 ? {} : { group: name });
+      const counter = `vusers.created_by_name.${name}`;
+      return (user) => {
+        scope.metrics.count("vusers.created");
+        scope.metrics.count(counter);
+        return flow(user);
+      };
+    });
+    this.#dealer = new Dealer(
+      scenarios.map(({ weight }) => weight),
+      0,
+    );
+    this.#contexts = new Contexts(scope);
+  }
+
+  iterationOf(k: number, vu: number, _row: number, onEnd: OnEnded): Iteration {
+    const scope = this.#scope;
+    const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu, false));
+    const branch = this.#dealer.branchOf(k);
+    const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k, session);
+    return new User(scope, session, context, this.#flows[branch]!, onEnd);
+  }
+
+  /** A user keeps nothing for the next one, so no VU has state to lose. */
+  release(vus: readonly number[]): void {
+    const { context } = this.#scope;
+    for (const vu of vus) this.#sessions.delete(vu);
+    context.protocols.forget(scenarioKeyOf(context), vus);
+  }
+}
+
+/** Runs `before` as setup and `after` as teardown. It never rejects, and the caller enforces the timeout. */
+export async function runArtilleryPhase(
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
+  skipsThinking = false,
+): Promise<Omit<PhaseResult, "series">> {
+  const scope = new Scope(testOf(plan, context), plan, context, phase, skipsThinking);
+  const scenario = scope.test.bundle[phase === "setup" ? "before" : "after"]!;
+  const session = new Session(scope.context, 0, false);
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  const user = new User(
+    scope,
+    session,
+    new Contexts(scope).of(scenario, 0, session),
+    flowOf(scenario, scope, {}),
+    resolve,
+  );
+  user.begin(null, monotonicMs());
+  await promise;
+  if (user.error !== null) return { outcome: "failed", data: null, error: user.error };
+  const { $env: _, $processEnvironment: __, ...vars } = user.context.vars;
+  for (const { name, order } of scope.test.bundle.payloads) if (order === "all") delete vars[name!];
+  try {
+    const inherited: Inherited = { vars, env: scope.test.env };
+    return { outcome: "passed", data: phase === "setup" ? JSON.stringify(inherited) : null, error: "" };
+  } catch (error) {
+    return { outcome: "failed", data: null, error: `the variables of before must be plain data: ${String(error)}` };
+  }
+}
+
+function flowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
+  if (scenario["engine"] !== "ws") return httpFlowOf(scenario, scope, tags);
+  return (require("./websocket.ts") as typeof import("./websocket.ts")).webSocketFlowOf(scenario, scope, tags);
+}
+
+/** Makes the `context` with which a user starts. */
+class Contexts {
+  readonly #scope: Scope;
+  readonly #functions: Loose;
+  readonly #variables: readonly [string, unknown][];
+  readonly #lists = new Map<Payload, unknown>();
+  #common: Loose | undefined;
+
+  constructor(scope: Scope) {
+    const { config, plugins } = scope;
+    const fakes = "fake-data" in plugins ? fakeFunctions(config["fake-data"] || plugins["fake-data"] || {}) : {};
+    this.#scope = scope;
+    this.#functions = { ...fakes, ...FUNCTIONS };
+    this.#variables = Object.entries(config["variables"] ?? {});
+  }
+
+  /** `k` numbers the users of the whole swarm. */
+  of(scenario: Loose, k: number, session: Session): User["context"] {
+    const { config, test } = this.#scope;
+    const vars: Loose = { ...(this.#common ??= this.#commonVariables()) };
+    for (const payload of test.bundle.payloads) this.#read(payload, k, vars);
+    for (const [name, value] of this.#variables) vars[name] = Array.isArray(value) ? sampleOf(value) : value;
+    const uid = (vars["$uuid"] = randomUUID());
+    const funcs: Loose = Object.create(this.#functions);
+    funcs["$template"] = (text: unknown): unknown => fill(text, { vars, funcs });
+    return {
+      vars,
+      funcs,
+      scenario,
+      _uid: uid,
+      _defaultCookie: config["http"]?.defaults?.cookie || config["defaults"]?.cookie || undefined,
+      _defaultStrictCapture:
+        config["http"]?.defaults?.strictCapture !== false && config["defaults"]?.strictCapture !== false,
+      _jar: new Jar(session),
+    };
+  }
+
+  /** A thread loads the test before setup has run, so this is read with its first user. */
+  #commonVariables(): Loose {
+    const { test, resources } = this.#scope;
+    const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;
+    Object.assign(test.env, env);
+    return { ...test.bundle.variables, $env: test.env, $processEnvironment: test.env, ...vars };
+  }
+
+  #read(payload: Payload, k: number, vars: Loose): void {
+    const { rows, fields, order, name } = payload;
+    if (order === "all") {
+      const named = (row: readonly unknown[]): Loose => Object.fromEntries(fields.map((field, i) => [field, row[i]]));
+      vars[name!] = this.#lists.getOrInsertComputed(payload, () => (fields.length === 0 ? rows : rows.map(named)));
+      return;
+    }
+    const row = order === "sequence" ? rows[k % rows.length]! : sampleOf(rows);
+    if (name !== undefined) vars[name] = row;
+    else for (let i = 0; i < fields.length; i++) vars[fields[i]!] = row[i];
+  }
+}
+
+function sampleOf<T>(list: readonly T[]): T {
+  return list[Math.floor(Math.random() * list.length)]!;
+}
+
+/** Processors reach the cookies of a user through these methods of Artillery's jar. */
+class Jar {
+  readonly #session: Session;
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  setCookieSync(cookie: unknown, url: string): void {
+    this.#session.cookies.store(new URL(url), [String(cookie)]);
+  }
+
+  getCookieStringSync(url: string): string {
+    return this.#session.cookies.headerFor(new URL(url)) ?? "";
+  }
+
+  getCookiesSync(url: string): { key: string; value: string }[] {
+    const pairs = this.getCookieStringSync(url).matchAll(/([^=; ]+)=([^;]*)/g);
+    return Array.from(pairs, ([, key, value]) => ({ key: key!, value: value! }));
+  }
+}

@@ -1,0 +1,139 @@
+// Holds what the users of an Artillery file share within one thread, and what they share within a scenario or a phase.
+
+import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import { describeRefusal } from "../../../engine/base/guard.ts";
+import { type Network, networkOf } from "../../../engine/base/network.ts";
+import type { RunResources } from "../../../engine/base/resources.ts";
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
+import { StepFailures } from "../../../engine/session/failures.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { Operation } from "../../../engine/session/operation.ts";
+import { AnyTarget } from "../../../engine/session/targets.ts";
+import { CHECKS, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
+import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { ARTILLERY_BUNDLE } from "../row.ts";
+import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
+import { Metrics } from "./events.ts";
+import type { Files } from "./files.ts";
+import { type Fetch, Processor } from "./processor.ts";
+
+/** A processor can make up URLs without end. Further ones share an operation, and are not warned about. */
+const MAX_NAMES = 1000;
+const DEFAULT_TIMEOUT_SECONDS = 10;
+const BELOW_400 = { ...NO_EVALUATION, isExpected: ({ status }: Exchange) => status < 400 };
+
+export interface Test {
+  readonly bundle: Bundle;
+  readonly processor: Processor;
+  readonly env: Record<string, string>;
+  readonly files: Files;
+}
+
+export function loadTest(plan: Plan, resources: RunResources, run: string, fetch: Fetch): Test {
+  const read = (path: string): Uint8Array | null =>
+    Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
+  const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
+  const files = { read, list: () => Object.keys(resources.files) };
+  const env = { ...plan.script!.env };
+  return { bundle, env, files, processor: new Processor(bundle.processor, { env, files, log: resources.log, fetch }) };
+}
+
+/** The requests of one step. It also records the results of their expectations. */
+export class Step extends Operation {
+  readonly #checkSlots = new Map<string, number>();
+
+  check(name: string, passed: boolean, request: PreparedRequest, exchange: Exchange): void {
+    const { series } = this.context.arena;
+    const slot = this.#checkSlots.getOrInsertComputed(name, () =>
+      series.intern(seriesKey(CHECKS, [...this.tags, ...reservedTags({ check: name })]), "rate"),
+    );
+    series.hit(slot, passed);
+    if (!passed) this.failures.scriptCheck(name, request, exchange);
+  }
+}
+
+export class Scope {
+  readonly test: Test;
+  readonly plan: Plan;
+  readonly config: Loose;
+  readonly context: SessionContext;
+  readonly resources: RunResources;
+  readonly metrics: Metrics;
+  readonly network: Network | undefined;
+  readonly timeoutSeconds: number;
+  /** Artillery applies no plugin to `before` and `after`. */
+  readonly plugins: Loose;
+  /** This is the name of the plan's scenario, or that of the phase. */
+  readonly name: string;
+  readonly skipsThinking: boolean;
+  readonly #failures = new Map<string, StepFailures>();
+  readonly #madeUp = new Map<string, Step>();
+  readonly #failedSlot: number;
+  readonly #warnings = new Set<string>();
+
+  constructor(test: Test, plan: Plan, context: SessionContext, phase: string | null, skipsThinking: boolean) {
+    const resources = (this.resources = context.resources!);
+    this.test = test;
+    const config = (this.config = this.test.bundle.config);
+    this.plan = plan;
+    this.context = { ...context, targets: new AnyTarget(context.arena.series) };
+    this.name = phase ?? plan.scenarios[context.scenario]!.name;
+    this.metrics = new Metrics(context.arena.series, phase === null ? this.name : null);
+    this.network = networkOf(plan, resources);
+    this.timeoutSeconds = Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS;
+    this.plugins = phase === null ? (config["plugins"] ?? {}) : {};
+    this.skipsThinking = skipsThinking;
+    const failed = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.name }));
+    const isJudged = phase === null && ITERATION_FAILED in plan.script!.metrics;
+    this.#failedSlot = isJudged ? context.arena.series.intern(failed, "rate") : -1;
+  }
+
+  /** Returns what every operation of a step needs, and its tags. A name that a processor made up is not reserved. */
+  baseOf(name: string, protocol: "http" | "ws", own: Readonly<Record<string, string>>, isReserved = true) {
+    const { context } = this;
+    const failures = new StepFailures(context.arena.series, this.name, name, NO_EVALUATION, isReserved);
+    const driver = context.protocols.driverOf(protocol);
+    const ofScenario = this.plan.scenarios.find((each) => each.name === this.name)?.tags;
+    const tags: Tag[] = reservedTags({ ...ofScenario, ...own, scenario: this.name, protocol });
+    const base = { name, protocol, driver, evaluation: BELOW_400, context, failures };
+    return [base, [...tags, { name: "name", value: name, isReserved }]] as const;
+  }
+
+  stepOfFetch(method: string, url: URL): Step {
+    const own = `${method} ${url.origin}${url.pathname}`;
+    const name = this.#madeUp.has(own) || this.#madeUp.size < MAX_NAMES ? own : "fetch";
+    return this.#madeUp.getOrInsertComputed(name, () => new Step(...this.baseOf(name, "http", {}, false)));
+  }
+
+  /** `name` is that of a step or a function. */
+  failuresOf(name: string): StepFailures {
+    const { series } = this.context.arena;
+    return this.#failures.getOrInsertComputed(name, () => new StepFailures(series, this.name, name, NO_EVALUATION));
+  }
+
+  /** Records the rate `iteration_failed` if the plan declares it, which it does for a threshold. */
+  recordOutcome(hasFailed: boolean): void {
+    if (this.#failedSlot >= 0) this.context.arena.series.hit(this.#failedSlot, hasFailed);
+  }
+
+  /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
+  recordRefusal(origin: string, refusal: Exchange): string {
+    const { host, text: rest } = describeRefusal(origin, refusal);
+    const { series } = this.context.arena;
+    series.add(
+      series.intern(seriesKey(REFUSED_HOSTS, [{ name: "host", value: host, isReserved: false }]), "counter"),
+      1,
+    );
+    const text = `The test sends to ${rest}`;
+    this.logOnce(text, "error");
+    return text;
+  }
+
+  logOnce(text: string, level: "warn" | "error" = "warn"): void {
+    if (this.#warnings.has(text) || this.#warnings.size >= MAX_NAMES) return;
+    this.#warnings.add(text);
+    this.resources.log({ level, text });
+  }
+}

@@ -1,0 +1,103 @@
+// Carries a request through its redirects. As under Artillery, each request on the wire counts on its own.
+
+import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import { decoded } from "../../../engine/javascript/decoding.ts";
+import { isRedirect, redirected } from "../../../protocols/http/redirect.ts";
+import { artilleryErrorCode } from "../plan/names.ts";
+import type { Step } from "./test.ts";
+import { Failure, type User } from "./user.ts";
+
+/** The agent's allow-list alone decides where a redirect may lead. */
+const HTTP_ORIGINS = { has: (origin: string) => origin.startsWith("http") };
+
+export interface Transfer {
+  readonly step: Step;
+  /** A redirect beyond this number is an error. With 0, it is the response. */
+  readonly maxRedirects: number;
+  /** If true, the request is a step of the flow, so it has the user's cookies and counts in Artillery's metrics. */
+  readonly isOfFlow: boolean;
+  readonly sendsCookies: boolean;
+}
+
+export interface Result {
+  readonly request: PreparedRequest;
+  readonly exchange: Exchange;
+}
+
+/** Rejects with a Failure if there is no final response. */
+export async function transfer(first: PreparedRequest, options: Transfer, user: User): Promise<Result> {
+  const { step, maxRedirects, isOfFlow, sendsCookies } = options;
+  for (let request = first, followed = 0; ; followed++) {
+    if (isOfFlow) {
+      user.scope.metrics.count("http.requests");
+      user.scope.metrics.tick("http.request_rate");
+    }
+    const exchange = await user.send(step, sendsCookies ? withCookies(request, user) : request);
+    if (exchange.error !== null) {
+      const reason = exchange.reason();
+      throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);
+    }
+    if (isOfFlow) receive(request, exchange, user);
+    if (maxRedirects === 0 || !isRedirect(exchange) || exchange.header("location") === null)
+      return { request, exchange };
+    if (followed >= maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
+    // Unlike a browser, Artillery's client repeats a POST after 301 and 302.
+    const keepsMethod = isOfFlow && exchange.status !== 303;
+    const next = redirected(keepsMethod ? { ...request, method: "PUT" } : request, exchange, HTTP_ORIGINS);
+    if ("reason" in next) throw new Failure(step.name, "ERR_INVALID_URL", next.reason);
+    request = keepsMethod ? { ...next, method: request.method } : next;
+  }
+}
+
+/** The cookies of the jar replace a `cookie` header of the step. */
+function withCookies(request: PreparedRequest, { session }: User): PreparedRequest {
+  const cookie = session.cookies.headerFor(new URL(request.origin + request.path));
+  if (cookie === null) return request;
+  const others = request.headers.filter((_, i, all) => all[i - (i % 2)] !== "cookie");
+  return { ...request, headers: [...others, "cookie", cookie] };
+}
+
+function receive({ origin, path }: PreparedRequest, exchange: Exchange, user: User): void {
+  const { metrics, config } = user.scope;
+  const { status } = exchange;
+  const cookies = exchange.values!("set-cookie");
+  if (cookies.length > 0) {
+    user.usesCookies = true;
+    user.session.cookies.store(new URL(origin + path), cookies);
+  }
+  metrics.count(`http.codes.${status}`);
+  metrics.count("http.responses");
+  metrics.count("http.downloaded_bytes", Number(exchange.header("content-length")) || exchange.body.length);
+  metrics.observe("http.response_time", firstByteMsOf(exchange));
+  metrics.observe(`http.response_time.${Math.floor(status / 100)}xx`, firstByteMsOf(exchange));
+  if (config["http"]?.extendedMetrics !== true) return;
+  const phases = phasesOf(exchange);
+  for (const name of ["dns", "tcp", "tls", "total"] as const) metrics.observe(`http.${name}`, phases[name]);
+}
+
+export function firstByteMsOf({ firstByteMs, writtenMs }: Exchange): number {
+  return Math.max(0, firstByteMs - writtenMs);
+}
+
+export function phasesOf(exchange: Exchange) {
+  const { setup, startMs, firstByteMs, endMs } = exchange;
+  return {
+    wait: 0,
+    dns: setup?.blockedMs ?? 0,
+    tcp: setup?.connectingMs ?? 0,
+    tls: setup?.tlsMs ?? 0,
+    request: 0,
+    firstByte: firstByteMsOf(exchange),
+    download: endMs - firstByteMs,
+    total: endMs - startMs,
+  };
+}
+
+/** @throws Failure if the body is corrupt */
+export function contentOf(exchange: Exchange, step: string): Buffer {
+  try {
+    return decoded(exchange.body, exchange.header("content-encoding") ?? "");
+  } catch (error) {
+    throw new Failure(step, "Z_DATA_ERROR", `the body cannot be decompressed: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,258 @@
+// One virtual user of Artillery, which is one iteration: it sends through its session, calls the functions of the
+// processor, and ends once.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import type { Operation } from "../../../engine/session/operation.ts";
+import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
+import type { Session } from "../../../engine/session/session.ts";
+import { UNCAUGHT } from "../plan/names.ts";
+import type { Loose } from "./bundle.ts";
+import { MAX_CALLBACK_WAIT_MS, type Owner, owners } from "./processor.ts";
+import type { TemplateContext } from "./templates.ts";
+import type { Scope } from "./test.ts";
+
+/** A function fails if it has not called back after this time, or the file's timeout, and waits for nothing of its own. */
+const MIN_CALLBACK_WAIT_MS = 10_000;
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/** A step throws this to end its user. */
+export class Failure {
+  /** The name of the step or the function. */
+  readonly source: string;
+  /** Artillery counts the error under this name. */
+  readonly code: string;
+  readonly reason: string;
+  /** This is set if code of the processor is at fault. */
+  readonly stack: string | null;
+
+  constructor(source: string, code: string, reason = code, stack: string | null = null) {
+    this.source = source;
+    this.code = code;
+    this.reason = reason;
+    this.stack = stack;
+  }
+}
+
+export type Task = (user: User) => Promise<unknown> | undefined;
+
+/** Says how a function of the processor reports its end. */
+export interface Convention {
+  /** If true, the value that an async function resolves to counts as an error, as in the hooks of a request. */
+  readonly failsWithResult?: boolean;
+  /** If true, the argument of the callback is a result and no error. */
+  readonly givesValue?: boolean;
+  /** If true, Artillery does not catch what the function throws, unless that is async. */
+  readonly isUnguarded?: boolean;
+}
+
+export class User implements Iteration, Owner {
+  bagIndex = -1;
+  onEnded: OnEnded | null = null;
+  isRefused = false;
+  readonly vu: number;
+  readonly scope: Scope;
+  readonly session: Session;
+  /** The functions of the processor get this object. */
+  readonly context: TemplateContext & Loose;
+  /** Artillery sends no cookies until the target has set one. */
+  usesCookies: boolean;
+  /** This counts the messages of the user's WebSocket, which show that a function has something to wait for. */
+  messages = 0;
+  isOver = false;
+  /** This says why the user did not complete. */
+  error: string | null = null;
+  readonly #flow: Task;
+  readonly #onEnd: OnEnded;
+  readonly #requests = new Set<Promise<Exchange>>();
+  /** These are the user's pauses, and the timers that watch its functions. */
+  readonly #waits = new Set<NodeJS.Timeout>();
+  #timers: Owner["timers"] | null = null;
+  #startMs = 0;
+  #hasEnded = false;
+  /** This function of the processor was called last. */
+  #called = "processor";
+  #openCalls = 0;
+
+  constructor(scope: Scope, session: Session, context: User["context"], flow: Task, onEnd: OnEnded) {
+    this.vu = session.vu;
+    this.scope = scope;
+    this.session = session;
+    this.context = context;
+    this.usesCookies = context["_defaultCookie"] !== undefined;
+    this.#flow = flow;
+    this.#onEnd = onEnd;
+  }
+
+  get timers(): Owner["timers"] {
+    return (this.#timers ??= new Map());
+  }
+
+  begin(intendedMs: number | null, startMs: number): void {
+    this.#startMs = startMs;
+    this.session.begin(intendedMs, startMs);
+    void owners.run(this, () => this.#run());
+  }
+
+  interrupt(): void {
+    if (!this.isOver && this.#openCalls > 0) this.#finish(this.#neverCalledBack(this.#called));
+    else if (!this.isOver) {
+      this.#stop("it was interrupted");
+      this.session.interrupt();
+    }
+    this.#end();
+  }
+
+  onUncaught(error: unknown): void {
+    const failure = error instanceof Failure ? error : this.#threw(this.#called, error);
+    if (failure !== error) this.scope.metrics.count(UNCAUGHT);
+    if (this.isOver) this.scope.logOnce(failure.stack ?? failure.reason, "error");
+    else this.#finish(failure);
+  }
+
+  /** Resolves when the request has ended. Like every wait of a user, it never settles once the user has ended. */
+  send(operation: Operation, request: PreparedRequest): Promise<Exchange> {
+    const { promise, resolve } = Promise.withResolvers<Exchange>();
+    if (this.isOver) return promise;
+    this.#requests.add(promise);
+    const onDone = (_: number, exchange?: Exchange): void => {
+      this.#requests.delete(promise);
+      resolve(exchange!);
+    };
+    const onCutShort = (_: number, isRefused: boolean, refusal?: Exchange): void => {
+      this.isRefused = isRefused;
+      const closed = "the target closed a connection without reading the request";
+      this.#stop(isRefused ? this.scope.recordRefusal(request.origin, refusal!) : closed);
+      setImmediate(() => this.#end());
+    };
+    this.session.send(operation, request, { onCapture() {}, onDone, onCutShort }, monotonicMs());
+    return promise;
+  }
+
+  pause(durationMs: number): Promise<void> {
+    return new Promise((resolve) => this.after(durationMs, resolve));
+  }
+
+  /** Returns a function that cancels the timer. */
+  after(delayMs: number, callback: () => void): () => void {
+    const cancel = (): void => void (this.#waits.delete(timer) && clearTimeout(timer));
+    const timer = setTimeout(() => (cancel(), this.isOver || callback()), Math.min(delayMs, MAX_TIMER_MS));
+    this.#waits.add(timer);
+    return cancel;
+  }
+
+  /** Calls an exported function with the arguments, and with a callback unless it is async. Rejects with a Failure. */
+  call(name: string, args: readonly unknown[], convention: Convention = {}): Promise<unknown> {
+    const { failsWithResult, givesValue, isUnguarded } = convention;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const fn: unknown = this.scope.test.processor.exports[name];
+    if (this.isOver) return promise;
+    if (typeof fn !== "function") {
+      this.scope.logOnce(`The processor has no function ${name}, so it is skipped.`);
+      return Promise.resolve();
+    }
+    let isOpen = true;
+    let cancel: (() => void) | undefined;
+    const settle = (failure: Failure | null, value?: unknown): void => {
+      if (!isOpen || this.isOver) return;
+      isOpen = false;
+      this.#openCalls--;
+      cancel?.();
+      if (failure === null) resolve(value);
+      else reject(failure);
+    };
+    const callback = (value?: unknown): void => settle(value && !givesValue ? this.#threw(name, value) : null, value);
+    const onThrow = (error: unknown): void => (isOpen ? settle(this.#threw(name, error)) : this.onUncaught(error));
+    this.#called = name;
+    this.#openCalls++;
+    try {
+      if (fn.constructor.name !== "AsyncFunction" || givesValue) Promise.resolve(fn(...args, callback)).catch(onThrow);
+      else fn(...args).then((result: unknown) => callback(failsWithResult ? result : undefined), onThrow);
+    } catch (error) {
+      if (isUnguarded && isOpen) this.scope.metrics.count(UNCAUGHT);
+      onThrow(error);
+    }
+    if (!isOpen) return promise;
+    const startMs = monotonicMs();
+    const watch = (messages: number): void => {
+      cancel = this.after(Math.max(MIN_CALLBACK_WAIT_MS, this.scope.timeoutSeconds * 1000), () => {
+        const hasTimer = this.timers.values().some((untilMs) => untilMs > performance.now());
+        const isBusy = hasTimer || this.#requests.size > 0 || this.messages > messages;
+        if (isBusy && monotonicMs() - startMs < MAX_CALLBACK_WAIT_MS) watch(this.messages);
+        else settle(this.#neverCalledBack(name));
+      });
+    };
+    watch(this.messages);
+    return promise;
+  }
+
+  async #run(): Promise<void> {
+    const { processor } = this.scope.test;
+    try {
+      if (!processor.isReady) await processor.ready;
+      await this.#flow(this);
+      // A processor need not wait for its own requests.
+      while (this.#requests.size > 0) await Promise.all(this.#requests);
+      this.#finish(null);
+    } catch (error) {
+      this.onUncaught(error);
+    }
+  }
+
+  #threw(name: string, error: unknown): Failure {
+    const { processor } = this.scope.test;
+    const { code, message } = Object(error) as Loose;
+    const described = processor.describe(error);
+    const stack = described.includes("\n    at ") ? described : `${described}\n    at ${this.#placeOf(name)}`;
+    const [text, ...frames] = stack.split("\n    at ");
+    const place = frames.find((frame) => !frame.includes("node_modules/")) ?? frames[0];
+    // A long message is cut, so that it does not push the place out of the reason.
+    const short = this.scope.context.arena.series.mask(text!).slice(0, 150);
+    return new Failure(name, String(code || message), `${short} at ${place}`, stack);
+  }
+
+  #neverCalledBack(name: string): Failure {
+    const reason = `the function never called back or returned at ${this.#placeOf(name)}`;
+    return new Failure(name, `${name} never called back`, reason, reason);
+  }
+
+  #placeOf(name: string): string {
+    const place = this.scope.test.processor.placeOf(name);
+    return place === "" ? name : `${name} (${place})`;
+  }
+
+  #finish(failure: Failure | null): void {
+    if (this.isOver) return;
+    const { scope, session } = this;
+    const endMs = monotonicMs();
+    this.#stop(failure && `${failure.source}: ${failure.stack ?? failure.reason}`);
+    scope.metrics.count("vusers.failed", Number(failure !== null));
+    scope.recordOutcome(failure !== null);
+    if (failure === null) {
+      scope.metrics.count("vusers.completed");
+      scope.metrics.observe("vusers.session_length", endMs - this.#startMs);
+    } else {
+      const { source, code, reason, stack } = failure;
+      session.abortCalls();
+      scope.metrics.count(`errors.${code}`);
+      scope.failuresOf(source).unsent(stack === null ? "iteration_failed" : "exception", reason, stack ?? "");
+      if (stack === null) scope.context.observer?.onFailed?.(source, reason);
+      else scope.logOnce(stack, "error");
+    }
+    session.complete(endMs);
+    // A flow that waits for nothing would otherwise never let the thread do anything else.
+    setImmediate(() => this.#end());
+  }
+
+  #stop(error: string | null): void {
+    this.isOver = true;
+    this.error = error;
+    for (const timer of this.#waits) clearTimeout(timer);
+  }
+
+  #end(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#onEnd(this, monotonicMs());
+  }
+}

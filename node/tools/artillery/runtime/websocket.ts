@@ -1,0 +1,228 @@
+// Runs the scenarios of Artillery's ws engine. A user opens one connection at its start, and closes it at its end.
+
+import { EventEmitter } from "node:events";
+import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import type { Waiter } from "../../../engine/base/gate.ts";
+import { Operation } from "../../../engine/session/operation.ts";
+import type { Closure, Connection } from "../../../protocols/ws/connection.ts";
+import type { Adopter } from "../../../protocols/ws/driver.ts";
+import { CODES } from "../../../protocols/ws/frames.ts";
+import { SWITCHING_PROTOCOLS } from "../../../protocols/ws/handshake.ts";
+import { artilleryErrorCode, FAILED_CAPTURE } from "../plan/names.ts";
+import { itemsOf, type Loose } from "./bundle.ts";
+import { applyCaptures, parsed } from "./captures.ts";
+import { sequenceOf } from "./flow.ts";
+import { owners } from "./processor.ts";
+import { headerList } from "./request.ts";
+import { fill, isPlain } from "./templates.ts";
+import type { Scope } from "./test.ts";
+import { Failure, type Task, type User } from "./user.ts";
+
+const NAME = "WebSocket";
+const READY_STATES = ["connecting", "open", "closing", "closed"];
+
+export function webSocketFlowOf({ flow }: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
+  const handshake = new Handshake(...scope.baseOf(NAME, "ws", tags));
+  const links = new WeakMap<User, Link>();
+  const steps = sequenceOf(flow, scope, (step) =>
+    "connect" in step ? () => undefined : (user) => converse(step["wait"] || step["send"], links.get(user)!, user),
+  );
+  return async (user) => {
+    const link = new Link(user, handshake);
+    links.set(user, link);
+    await link.open(await destinationOf(flow[0]?.connect, user));
+    user.context["ws"] = link.socket;
+    await steps(user);
+  };
+}
+
+/** Returns the arguments of the connection in the form in which a `connect` function gets them. */
+async function destinationOf(connect: unknown, user: User): Promise<Loose> {
+  const { config } = user.scope;
+  const own: Loose = isPlain(connect) ? connect : { target: connect };
+  const { target = config["target"], headers = config["ws"]?.headers, subprotocols = config["ws"]?.subprotocols } = own;
+  const destination = {
+    target: fill(target, user.context),
+    subprotocols: [...itemsOf(subprotocols)],
+    options: headers === undefined ? {} : { headers: { ...headers } },
+  };
+  if (own["function"]) await user.call(own["function"], [destination, user.context]);
+  return destination;
+}
+
+/** A step with `capture` or `match` waits for the next message, and has its own message under `payload`. */
+async function converse(written: Loose, link: Link, user: User): Promise<void> {
+  const { metrics, config } = user.scope;
+  const waits = isPlain(written) && ("capture" in written || "match" in written);
+  const payload: unknown = waits ? written["payload"] : written;
+  if (payload !== undefined) {
+    const message: unknown = fill(payload, user.context);
+    metrics.count("websocket.messages_sent");
+    metrics.tick("websocket.send_rate");
+    if (!link.isOpen)
+      throw new Failure(NAME, "WebSocket is not open: readyState 3 (CLOSED)", "the connection is closed");
+    await link.send(typeof message === "object" ? JSON.stringify(message) : String(message ?? ""));
+  }
+  if (!waits) return;
+  const text = await new Promise<string | null>((resolve) => {
+    const cancel = user.after((Number(config["timeout"] || config["ws"]?.timeout) || 10) * 1000, () => resolve(null));
+    link.socket.once("message", (data: Buffer) => (cancel(), resolve(data.toString())));
+  });
+  if (text === null) throw new Failure(NAME, "response timeout");
+  metrics.count("websocket.messages_received");
+  metrics.tick("websocket.receive_rate");
+  const missed = applyCaptures(written, parsed(text)?.value ?? text, {}, user);
+  if (missed !== null) throw new Failure(NAME, FAILED_CAPTURE, missed);
+}
+
+/** As in a script, a handshake does not count as a request. */
+class Handshake extends Operation {
+  override record(request: PreparedRequest, exchange: Exchange): boolean {
+    const isFailed = exchange.error !== null || exchange.status !== SWITCHING_PROTOCOLS;
+    this.series.traffic(exchange.bytesSent, exchange.bytesReceived);
+    this.series.add("ws_sessions", 1);
+    this.series.observe("ws_connecting", exchange.endMs - exchange.startMs);
+    if (isFailed) this.failures.request(request, exchange);
+    return isFailed;
+  }
+
+  override recordUnanswered(bytesSent: number, bytesReceived: number): void {
+    this.series.traffic(bytesSent, bytesReceived);
+  }
+}
+
+/** Holds a user's connection, and holds its messages back while the lease has lapsed. */
+class Link implements Adopter, Waiter {
+  /** A processor gets this as `context.ws`. It has the usual members of the class of the package `ws`. */
+  readonly socket: EventEmitter & Loose = new EventEmitter().setMaxListeners(0);
+  readonly #user: User;
+  readonly #handshake: Handshake;
+  readonly #held: (() => void)[] = [];
+  #connection: Connection | null = null;
+  #release = (): void => {};
+
+  constructor(user: User, handshake: Handshake) {
+    this.#user = user;
+    this.#handshake = handshake;
+    const { socket } = this;
+    Object.assign(socket, Object.fromEntries(READY_STATES.map((state, i) => [state.toUpperCase(), i])), {
+      send: (data: unknown, ...rest: unknown[]) =>
+        void this.send(data instanceof Uint8Array ? data : String(data)).then(
+          rest.find((each) => typeof each === "function") as () => void,
+        ),
+      ping: () => this.#write(() => this.#connection!.ping("")),
+      close: (code: number = CODES.NORMAL, reason = "") => this.#write(() => this.#connection!.close(code, reason)),
+      terminate: () => this.end(),
+      addEventListener: (type: string, listener: () => void) => socket.on(`dom ${type}`, listener),
+      removeEventListener: (type: string, listener: () => void) => socket.off(`dom ${type}`, listener),
+    });
+    Object.defineProperty(socket, "readyState", {
+      get: () => READY_STATES.indexOf(this.#connection?.state ?? "closed"),
+    });
+  }
+
+  get isOpen(): boolean {
+    return this.#connection?.state === "open";
+  }
+
+  async open({ target, subprotocols, options }: Loose): Promise<void> {
+    const { scope } = this.#user;
+    const refuse = (reason: string, code = reason): never => {
+      throw new Failure(NAME, code, `not sent: ${reason}`);
+    };
+    const url = URL.parse(String(target).replace(/^http/, "ws"));
+    if (url === null || !/^wss?:$/.test(url.protocol)) return refuse("the URL is not valid", `Invalid URL: ${target}`);
+    const named = Object.entries(options?.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
+    const { "sec-websocket-protocol": inHeader, ...headers } = Object.fromEntries(named);
+    const protocols = [...itemsOf(subprotocols), ...(inHeader?.split(",") ?? [])].map((name) => String(name).trim());
+    const exchange = await this.#user.send(this.#handshake, {
+      method: "GET",
+      origin: url.origin,
+      path: url.pathname + url.search,
+      headers: headerList(headers, this.#user, refuse),
+      body: null,
+      timeoutMs: scope.timeoutSeconds * 1000,
+      keepBody: true,
+      network: scope.network,
+      message: { awaitsReply: false, settings: { subprotocols: protocols, compresses: false, adopter: this } },
+    });
+    if (this.#connection !== null) return;
+    if (exchange.status > 0) throw new Failure(NAME, `Unexpected server response: ${exchange.status}`);
+    throw new Failure(NAME, artilleryErrorCode(exchange.error ?? "other", exchange.reason()), exchange.reason());
+  }
+
+  /** Resolves when the message has been written. */
+  send(message: string | Uint8Array): Promise<void> {
+    return new Promise((resolve) =>
+      this.#write(() => {
+        this.#connection!.send(message, typeof message === "string");
+        this.#count("ws_msgs_sent");
+      }, resolve),
+    );
+  }
+
+  resume(): void {
+    for (const write of this.#held.splice(0)) write();
+  }
+
+  adopt(connection: Connection, release: () => void): void {
+    this.#connection = connection;
+    this.#release = release;
+  }
+
+  end(): void {
+    this.#held.length = 0;
+    this.#user.session.context.gate.leave(this);
+    this.#connection?.leave(CODES.NORMAL);
+    this.#release();
+  }
+
+  onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void {
+    const data = Buffer.from(bytes.subarray(from, to));
+    this.#user.messages++;
+    this.#count("ws_msgs_received");
+    this.#emit("message", [data, isBinary], { data: isBinary ? data : data.toString() });
+  }
+
+  onControl(isPing: boolean, payload: string): void {
+    this.#emit(isPing ? "ping" : "pong", [Buffer.from(payload)], {});
+  }
+
+  onClosed({ code, reason }: Closure): void {
+    this.#emit("close", [code, Buffer.from(reason)], { code, reason });
+  }
+
+  /** Each event has a turn of its own, so that the step after a handshake or a message can listen for the next one. */
+  #emit(type: string, args: readonly unknown[], event: object): void {
+    const { socket } = this;
+    const deliver = (): void => {
+      try {
+        socket.emit(type, ...args);
+        socket.emit(`dom ${type}`, event);
+        socket[`on${type}`]?.(event);
+      } catch (error) {
+        this.#user.onUncaught(error);
+      }
+    };
+    owners.run(this.#user, () => setImmediate(deliver));
+  }
+
+  #write(action: () => void, done = (): void => {}): void {
+    const { gate } = this.#user.session.context;
+    const write = (): void => {
+      if (this.isOpen) action();
+      done();
+    };
+    if (this.#user.isOver) return;
+    if (this.#held.length === 0 && gate.isOpen()) return write();
+    this.#held.push(write);
+    gate.wait(this);
+  }
+
+  #count(metric: string): void {
+    const connection = this.#connection!;
+    this.#handshake.series.add(metric, 1);
+    this.#handshake.series.traffic(connection.bytesSent, connection.bytesReceived);
+    connection.bytesSent = connection.bytesReceived = 0;
+  }
+}

@@ -1,0 +1,74 @@
+// Builds the part of the summary from which `loadswarm artillery` makes Artillery's report.
+
+import type { Merged } from "../../core/summary/merge-reports.ts";
+import { countOf, type Readings, type RequestSeries, sketchOf } from "../../core/summary/readings.ts";
+import { tagOf } from "../../core/summary/series-table.ts";
+import { sum } from "../../core/summary/sums.ts";
+import {
+  ARTILLERY_ENDPOINT,
+  ARTILLERY_NAME,
+  ARTILLERY_SERIES,
+  type ArtilleryTotals,
+} from "../../metrics/series/artillery.ts";
+import { type Counter, GROUP_DURATION, type Trend } from "../../metrics/series/series.ts";
+import { TREND_BUCKET_OF_ONE } from "../../metrics/series/trend.ts";
+import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+
+/** The field is absent for a run that is not that of an Artillery file. */
+export function artilleryOf({ readings }: Merged): { artillery?: ArtilleryTotals } {
+  if (readings.tableOf(ARTILLERY_SERIES.counter).all.length > 0) return { artillery: ofScript(readings) };
+  const tagged = readings.requests.all.filter((row) => tagOf(row, ARTILLERY_ENDPOINT) !== "");
+  return tagged.length === 0 ? {} : { artillery: ofPlan(readings, tagged) };
+}
+
+function ofScript(readings: Readings): ArtilleryTotals {
+  const byName = <T>(metric: string, valueOf: (values: unknown[]) => T): Record<string, T> => {
+    const groups = [...readings.tableOf(metric).by(ARTILLERY_NAME)].sort(([a], [b]) => (a < b ? -1 : 1));
+    return Object.fromEntries(groups.map(([name, all]) => [name, valueOf(all.map(({ value }) => value))]));
+  };
+  const total = (values: unknown[]): number => sum((values as Counter[]).map((each) => each.sum));
+  return {
+    counters: byName(ARTILLERY_SERIES.counter, total),
+    rates: byName(ARTILLERY_SERIES.rate, total),
+    // The name is the only tag, so each has one series.
+    histograms: byName(ARTILLERY_SERIES.histogram, ([only]) => (only as Trend).sketch),
+  };
+}
+
+/** The names that begin with `endpoint.` and `group.` are for the command, which knows the options of the plugins. */
+function ofPlan(readings: Readings, tagged: RequestSeries): ArtilleryTotals {
+  const requests = tagged.filter((row) => tagOf(row, "protocol") === "http");
+  const responses = requests.filter((row) => tagOf(row, "status") !== "0");
+  const counters = new Map<string, number>();
+  const histograms = new Map<string, SketchData>();
+  const each = (nameOf: (status: string, endpoint: string) => string): [string, RequestSeries][] =>
+    [...Map.groupBy(responses, (row) => nameOf(tagOf(row, "status"), tagOf(row, ARTILLERY_ENDPOINT)))].sort(
+      ([a], [b]) => (a < b ? -1 : 1),
+    );
+  if (requests.length > 0) counters.set("http.requests", countOf(requests, "count") + countOf(requests, "unanswered"));
+  for (const [name, rows] of [
+    ...each(() => "http.responses"),
+    ...each((status) => `http.codes.${status}`),
+    ...each((status, endpoint) => `endpoint.${endpoint}.codes.${status}`),
+  ])
+    counters.set(name, countOf(rows, "count"));
+  if (responses.length > 0) {
+    counters.set("http.downloaded_bytes", countOf(responses, "bytesReceived"));
+    histograms.set("http.total", asTrend(sketchOf(responses, "duration")));
+  }
+  for (const [name, rows] of [
+    ...each(() => "http.response_time"),
+    ...each((status) => `http.response_time.${status[0]}xx`),
+    ...each((_, endpoint) => `endpoint.response_time.${endpoint}`),
+  ])
+    histograms.set(name, asTrend(sketchOf(rows, "waiting")));
+  for (const [group, all] of readings.tableOf(GROUP_DURATION).by("group"))
+    counters.set(`group.${group}`, sum(all.map(({ value }) => sketchCount((value as Trend).sketch))));
+  const users = readings.read("iteration_duration") as Trend | null;
+  if (users !== null) histograms.set("vusers.session_length", asTrend(users.sketch));
+  return { counters: Object.fromEntries(counters), rates: {}, histograms: Object.fromEntries(histograms) };
+}
+
+function asTrend(latency: SketchData): SketchData {
+  return { ...latency, index: latency.index.map((bucket) => bucket + PROMETHEUS_OFFSET + TREND_BUCKET_OF_ONE) };
+}

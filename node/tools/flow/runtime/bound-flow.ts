@@ -1,0 +1,86 @@
+// Binds a compiled flow to the drivers and the arena of one thread, and records what belongs to no single request.
+
+import type { Phase } from "../../../engine/base/resources.ts";
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { StepFailures } from "../../../engine/session/failures.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { GROUP_DURATION, type IterationFailure, MAX_SERIES } from "../../../metrics/series/series.ts";
+import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
+import { BoundRequest } from "./bound-request.ts";
+import type { Flow } from "./flow.ts";
+import type { Instruction } from "./instructions.ts";
+import { NO_EVALUATION } from "./request.ts";
+
+export interface FlowOptions {
+  /** If true, think steps take no time. */
+  readonly skipsThinking?: boolean;
+  /** The flow is that of this phase. */
+  readonly phase?: Phase;
+}
+
+export interface Failure {
+  readonly kind: IterationFailure;
+  /** This is the name of the step, or of the table that ran out. */
+  readonly step: string;
+  readonly reason: string;
+}
+
+export class BoundFlow {
+  readonly instructions: readonly Instruction<BoundRequest>[];
+  readonly start: number;
+  readonly initialSlots: readonly unknown[];
+  readonly lastingCount: number;
+  readonly options: FlowOptions;
+  readonly trustsLoopback: boolean;
+  readonly #scenario: string;
+  readonly #context: SessionContext;
+  readonly #failures = new Map<string, StepFailures>();
+  readonly #groupSlots = new Map<string, number>();
+  /** This is the slot of the metric `iteration_failed`, or -1 if it is not recorded. */
+  readonly #rateSlot: number;
+
+  /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
+  constructor(flow: Flow, context: SessionContext, options: FlowOptions) {
+    // Values beyond this many are folded in the arena, so remembering them would only let memory grow.
+    const budget = { left: MAX_SERIES };
+    this.instructions = flow.instructions.map((each) =>
+      each.kind === "request" ? new BoundRequest(each, flow, context, budget) : each,
+    );
+    this.start = flow.start;
+    this.initialSlots = flow.initialSlots;
+    this.lastingCount = flow.lastingCount;
+    this.options = options;
+    this.trustsLoopback = flow.scenario.http?.secureLoopback ?? true;
+    this.#scenario = flow.scenario.name;
+    this.#context = context;
+    const key = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.#scenario }));
+    this.#rateSlot =
+      flow.ratesIterations && options.phase === undefined ? context.arena.series.intern(key, "rate") : -1;
+  }
+
+  recordEnd(hasEndedEarly: boolean): void {
+    if (this.#rateSlot >= 0) this.#context.arena.series.hit(this.#rateSlot, hasEndedEarly);
+  }
+
+  /** A phase is no iteration of the run, and it reports its failure in its result. */
+  recordFailure({ kind, step, reason }: Failure): void {
+    if (this.options.phase !== undefined) return;
+    let failures = this.#failures.get(step);
+    if (failures === undefined) {
+      failures = new StepFailures(this.#context.arena.series, this.#scenario, step, NO_EVALUATION);
+      this.#failures.set(step, failures);
+    }
+    failures.unsent(kind, reason);
+    this.#context.observer?.onFailed?.(step, reason);
+  }
+
+  recordGroup(group: string, durationMs: number): void {
+    const { series } = this.#context.arena;
+    let slot = this.#groupSlots.get(group);
+    if (slot === undefined) {
+      slot = series.intern(seriesKey(GROUP_DURATION, reservedTags({ scenario: this.#scenario, group })), "trend");
+      this.#groupSlots.set(group, slot);
+    }
+    series.observe(slot, durationMs);
+  }
+}

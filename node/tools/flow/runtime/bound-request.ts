@@ -1,0 +1,80 @@
+// Binds a compiled request to the driver and the arena of one thread, and finds the operation for its tags.
+
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { StepFailures } from "../../../engine/session/failures.ts";
+import { reservedTags } from "../../../engine/session/keys.ts";
+import { Operation, type OperationBase } from "../../../engine/session/operation.ts";
+import type { Tag } from "../../../metrics/series/series.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { builtInTags } from "../../../plan/requests.ts";
+import type { Flow } from "./flow.ts";
+import type { CompiledRequest } from "./request.ts";
+import type { Variables } from "./values/variables.ts";
+
+/** The steps of a flow share this count of the operations that they may still remember. */
+export interface OperationBudget {
+  left: number;
+}
+
+export class BoundRequest {
+  readonly kind = "request";
+  readonly compiled: CompiledRequest;
+  readonly #base: OperationBase;
+  readonly #builtIn: readonly Tag[];
+  readonly #reserved: Flow["reserved"];
+  readonly #budget: OperationBudget;
+  /** This is the only operation if no tag has a variable. Otherwise `#operations` has them by their tag values. */
+  readonly #constant: Operation | null;
+  readonly #operations = new Map<string, Operation>();
+
+  constructor(
+    compiled: CompiledRequest,
+    { scenario, reserved }: Flow,
+    context: SessionContext,
+    budget: OperationBudget,
+  ) {
+    const { step, evaluation, tags } = compiled;
+    const { name, protocol } = step;
+    const driver = context.protocols.load(protocol, scenario);
+    const failures = new StepFailures(context.arena.series, scenario.name, name, evaluation);
+    compiled.preload?.();
+    this.compiled = compiled;
+    this.#base = { name, protocol, driver, evaluation, context, failures };
+    this.#builtIn = reservedTags(builtInTags(scenario, step));
+    this.#reserved = reserved;
+    this.#budget = budget;
+    const values = tags.map(([, template]) => template.constant);
+    this.#constant = values.every((value) => value !== null) ? this.#operationWith(values) : null;
+  }
+
+  operationOf(variables: Variables): Operation {
+    return this.#constant ?? this.#dynamicOperationOf(variables);
+  }
+
+  /** A tag whose variable has no value is empty. That does not keep the request from being sent. */
+  #dynamicOperationOf(variables: Variables): Operation {
+    const values = this.compiled.tags.map(([, template]) => bounded(template.render(variables) ?? ""));
+    const key = values.length === 1 ? values[0]! : JSON.stringify(values);
+    const known = this.#operations.get(key);
+    if (known !== undefined) return known;
+    const operation = this.#operationWith(values);
+    if (this.#budget.left > 0) {
+      this.#budget.left--;
+      this.#operations.set(key, operation);
+    }
+    return operation;
+  }
+
+  #operationWith(values: readonly string[]): Operation {
+    const own = this.compiled.tags.map(([name, { constant }], i) => {
+      const value = values[i]!;
+      return { name, value, isReserved: constant !== null || this.#reserved.get(name)?.has(value) === true };
+    });
+    return new Operation(this.#base, [...this.#builtIn, ...own]);
+  }
+}
+
+/** A capture may have thousands of characters, which every report would carry. */
+function bounded(value: string): string {
+  return value.slice(0, LIMITS.tagValueLength).toWellFormed();
+}

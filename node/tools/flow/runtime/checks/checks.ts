@@ -1,0 +1,240 @@
+// Compiles the checks and captures of a step once per run, and evaluates them on each response.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import {
+  type CheckLabel,
+  type Evaluation,
+  type EvaluationSink,
+  NO_VALUE,
+} from "../../../../engine/session/evaluation.ts";
+import { LIMITS } from "../../../../plan/defaults.ts";
+import { lastNameOf } from "../../../../plan/protocols/checks.ts";
+import { GRPC_CODES } from "../../../../plan/schema/grpc-codes.ts";
+import { parseJsonPath } from "../../../../plan/syntax/json-path.ts";
+import type { Capture, Check, Failure, RequestStep, Source } from "../../../../plan/types.ts";
+import { compileText } from "../values/expression.ts";
+import { boundedJson, boundedText, isTruthy, randomElement } from "../values/values.ts";
+import { NO_VARIABLES, type Scope, type Variables } from "../values/variables.ts";
+import { compileMatcher, isSameJson } from "./matcher.ts";
+import { compileSource, type Finder, ParsedResponse } from "./response.ts";
+
+const NOT_JSON = "(not JSON)";
+const EMPTY = "(empty)";
+const TOO_LARGE = `the value has more than ${LIMITS.valueLength} characters or is nested too deeply`;
+
+/** The code that sends a step's request implements this, and the evaluation finds it as `EvaluationSink.caller`. */
+export interface Receiver {
+  readonly variables: Variables;
+  /** The value is null if the capture has failed. */
+  onValue(slot: number, value: unknown): void;
+  /** `failure` is why the response ends the iteration as failed, or null if it does not. */
+  onEvaluated(failure: string | null): void;
+}
+
+type CheckTest = (response: ParsedResponse, variables: Variables) => boolean;
+
+/** `failure` is the reason with which a miss ends the iteration, or null if it does not. */
+interface CompiledCheck {
+  readonly passes: CheckTest;
+  readonly failure: string | null;
+}
+
+interface CompiledCapture {
+  readonly find: Finder["find"];
+  readonly slot: number;
+  readonly fallback: unknown;
+  readonly failure: string | null;
+}
+
+class StepEvaluation implements Evaluation {
+  readonly checks: readonly CheckLabel[];
+  readonly captures: readonly string[];
+  readonly needsBody: boolean;
+  readonly needsHeaders: boolean;
+  readonly watchesOutcome: boolean;
+  readonly isExpected: (exchange: Exchange) => boolean;
+  readonly #step: RequestStep;
+  readonly #checks: readonly CompiledCheck[];
+  readonly #captures: readonly CompiledCapture[];
+  readonly #awaited: readonly CheckTest[];
+  /** The conditions come last among the checks, from this position on. */
+  readonly #firstCondition: number;
+
+  constructor(step: RequestStep, scope: Scope) {
+    const { checks, captures, failOn = [] } = step;
+    const ends = (failure: Failure, isStrict?: boolean): boolean => isStrict ?? failOn.includes(failure);
+    const sources = [...checks.flatMap((check) => sourceOf(check) ?? []), ...captures.map(({ source }) => source)];
+    const statuses = checks.flatMap((check) => (check.kind === "status" ? [compileStatusCheck(check)] : []));
+    this.checks = checks.map(labelOf);
+    this.captures = captures.map(({ variable }) => variable);
+    this.needsBody = sources.some(
+      (source) => !("header" in source) && source.kind !== "status" && source.kind !== "cookie",
+    );
+    this.needsHeaders = sources.some(({ kind }) => kind !== "status");
+    this.watchesOutcome = failOn.length > 0;
+    this.isExpected =
+      statuses.length === 0
+        ? ({ status }) => status < 400
+        : (exchange) => statuses.every((matches) => matches(exchange));
+    this.#step = step;
+    this.#checks = checks.map((check) => ({
+      passes: compileCheck(check, scope),
+      failure: ends("check", check.isStrict) ? `the check failed: ${check.name.replace(`${step.name}: `, "")}` : null,
+    }));
+    this.#captures = captures.map((capture) => ({
+      find: compileCapture(capture),
+      slot: scope.named.get(capture.variable)!,
+      fallback: capture.fallback,
+      failure: ends("capture", capture.isStrict) ? `the capture ${capture.variable} found nothing` : null,
+    }));
+    this.#awaited = (step.awaited ?? []).map((check) => compileCheck(check, scope));
+    this.#firstCondition = checks.filter(({ kind }) => kind !== "condition").length;
+  }
+
+  evaluate(exchange: Exchange, sink: EvaluationSink): void {
+    const receiver = sink.caller as Receiver | undefined;
+    const variables = receiver?.variables ?? NO_VARIABLES;
+    const response = exchange.error === null ? new ParsedResponse(exchange, sink) : null;
+    const ofOutcome = this.watchesOutcome ? this.#failureOf(exchange) : null;
+    const ofChecks = this.#check(0, this.#firstCondition, response, variables, sink);
+    const ofCaptures = this.#capture(response, receiver, sink);
+    const ofConditions = this.#check(this.#firstCondition, this.#checks.length, response, variables, sink);
+    receiver?.onEvaluated(ofOutcome ?? ofChecks ?? ofCaptures ?? ofConditions);
+  }
+
+  matches(exchange: Exchange, sink: EvaluationSink): boolean {
+    const variables = (sink.caller as Receiver | undefined)?.variables ?? NO_VARIABLES;
+    const response = new ParsedResponse(exchange);
+    return this.#awaited.every((passes) => passes(response, variables));
+  }
+
+  actualOf(check: number, exchange: Exchange): string {
+    const response = new ParsedResponse(exchange);
+    const actual = actualOf(this.#step.checks[check]!, response);
+    return response.problem === null ? actual : `(${response.problem}) ${actual}`;
+  }
+
+  #failureOf(exchange: Exchange): string | null {
+    const failOn = this.#step.failOn!;
+    if (exchange.error !== null) return failOn.includes("error") ? `the request failed: ${exchange.reason()}` : null;
+    return failOn.includes("status") && !this.isExpected(exchange) ? `unexpected status ${exchange.status}` : null;
+  }
+
+  #check(
+    from: number,
+    to: number,
+    response: ParsedResponse | null,
+    variables: Variables,
+    sink: EvaluationSink,
+  ): string | null {
+    let failure: string | null = null;
+    for (let i = from; i < to; i++) {
+      const check = this.#checks[i]!;
+      const passed = response !== null && check.passes(response, variables);
+      sink.onCheck(i, passed);
+      if (!passed) failure ??= check.failure;
+    }
+    return failure;
+  }
+
+  #capture(response: ParsedResponse | null, receiver: Receiver | undefined, sink: EvaluationSink): string | null {
+    let failure: string | null = null;
+    for (let i = 0; i < this.#captures.length; i++) {
+      const capture = this.#captures[i]!;
+      const found = response === null ? undefined : capture.find(response);
+      let value = found;
+      const text = boundedText(value) ?? boundedText((value = capture.fallback));
+      receiver?.onValue(capture.slot, value ?? null);
+      sink.onCapture(i, text, text !== null ? null : (found ?? null) === null ? response?.problem : TOO_LARGE);
+      if (text === null) failure ??= capture.failure;
+    }
+    return failure;
+  }
+}
+
+export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
+  return new StepEvaluation(step, scope);
+}
+
+/** Returns the part of the response that a check reads, or null if it needs neither headers nor body. */
+function sourceOf(check: Check): Source | null {
+  if (check.kind === "match") return check.source;
+  return check.kind === "json" || check.kind === "header" || check.kind === "body" ? check : null;
+}
+
+function labelOf(check: Check): CheckLabel {
+  const source = sourceOf(check);
+  const isOfStatus = check.kind === "status";
+  if (source?.kind === "xpath") return { name: check.name, isOfStatus, field: lastNameOf(source.path) };
+  if (source?.kind !== "json") {
+    const field = source?.kind === "header" ? source.header : source?.kind === "css" ? source.selector : "";
+    return { name: check.name, isOfStatus, field };
+  }
+  const member = parseJsonPath(source.path)?.findLast((key) => typeof key === "string");
+  return { name: check.name, isOfStatus, field: member ?? source.path };
+}
+
+function actualOf(check: Check, response: ParsedResponse): string {
+  const { exchange } = response;
+  if (check.kind === "status") {
+    const code = check.grpc === undefined ? null : exchange.header("grpc-status");
+    return code === null ? String(exchange.status) : (GRPC_CODES[Number(code)]?.[0] ?? code);
+  }
+  if (check.kind === "maxDuration") return `${(exchange.endMs - exchange.startMs).toFixed(1)} ms`;
+  const source = sourceOf(check);
+  // A condition has no single value, and its variables are not known here.
+  if (source === null) return "";
+  const value = compileSource(source).find(response);
+  if (source.kind !== "json") return value === undefined ? NO_VALUE : value === "" ? EMPTY : String(value);
+  if (value === undefined) return response.json === undefined ? `${NOT_JSON} ${response.text}`.trim() : NO_VALUE;
+  return boundedJson(JSON.isRawJSON(value) ? value.rawJSON : value) ?? "(too large to show)";
+}
+
+function compileStatusCheck({ anyOf, grpc }: Extract<Check, { kind: "status" }>): (exchange: Exchange) => boolean {
+  if (grpc === undefined) return ({ status }) => anyOf.includes(status);
+  return (exchange) =>
+    anyOf.includes(exchange.status) && grpc.includes(Number(exchange.header("grpc-status") ?? Number.NaN));
+}
+
+function compileCheck(check: Check, scope: Scope): CheckTest {
+  switch (check.kind) {
+    case "status": {
+      const matches = compileStatusCheck(check);
+      return ({ exchange }) => matches(exchange);
+    }
+    case "json":
+    case "header": {
+      const { find } = compileSource(check);
+      return (response) => isSameJson(find(response), check.equals);
+    }
+    case "body": {
+      const { contains } = check;
+      // Invalid UTF-8 decodes to U+FFFD, so a search for that character must use the decoded text.
+      if (contains.includes("\ufffd")) return (response) => response.text.includes(contains);
+      const bytes = Buffer.from(contains);
+      return ({ utf8 }) => utf8.includes(bytes);
+    }
+    case "maxDuration":
+      return ({ exchange }) => exchange.endMs - exchange.startMs <= check.maxMs;
+    case "match": {
+      const { find, findsMany } = compileSource(check.source);
+      const test = compileMatcher(check.matcher, { isTyped: check.source.kind === "json", isMany: findsMany }, scope);
+      return (response, variables) => test(find(response), variables);
+    }
+    case "condition": {
+      const read = compileText(check.condition, scope);
+      return (_, variables) => isTruthy(read(variables));
+    }
+  }
+}
+
+function compileCapture({ source, pick }: Capture): Finder["find"] {
+  const { find } = compileSource(source, pick !== undefined);
+  if (pick === undefined || pick === "all") return find;
+  const index = pick === "first" ? 0 : pick === "last" ? -1 : pick;
+  return (response) => {
+    const found = find(response);
+    if (!Array.isArray(found)) return index === "random" || index <= 0 ? found : undefined;
+    return index === "random" ? randomElement(found) : found.at(index);
+  };
+}

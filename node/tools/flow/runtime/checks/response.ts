@@ -1,0 +1,199 @@
+// Finds the parts of a response that checks and captures name.
+
+import { createRequire } from "node:module";
+import type { JSONValue } from "json-p3";
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import { charsetOfBody, decodedText, isKnownCharset } from "../../../../engine/session/decoded-text.ts";
+import type { EvaluationSink } from "../../../../engine/session/evaluation.ts";
+import {
+  followPath,
+  MAX_SCANS,
+  type PathStep,
+  reachedString,
+  reachedText,
+} from "../../../../engine/session/json-scanner.ts";
+import type { XmlDocument } from "../../../../engine/session/xml.ts";
+import { compileJsonPath, parseJsonPath } from "../../../../plan/syntax/json-path.ts";
+import { valid } from "../../../../plan/syntax/read-result.ts";
+import type { Source } from "../../../../plan/types.ts";
+import { decompressed } from "../../../../protocols/http/content-coding.ts";
+import { valueOfPair, valueSetBy } from "../../../../protocols/http/cookies.ts";
+import { parseJson } from "../values/values.ts";
+
+const require = createRequire(import.meta.url);
+
+type Path = readonly (string | number)[];
+
+/** A response whose body is decompressed, decoded and parsed lazily, and at most once. */
+export class ParsedResponse {
+  readonly exchange: Exchange;
+  /** The parsed HTML document is kept here by the first CSS selector. */
+  document: object | null = null;
+  /** The parsed XML document is kept here by the first XPath. */
+  xml: XmlDocument | false | null = null;
+  /** This says why the body could not be read as it was meant, which may be why a value is not found. */
+  problem: string | null = null;
+  readonly #sink: EvaluationSink | undefined;
+  #body: Buffer | null = null;
+  #utf8: Buffer | null = null;
+  #text: string | null = null;
+  #json: unknown;
+  #isParsed = false;
+  #scans = 0;
+
+  constructor(exchange: Exchange, sink?: EvaluationSink) {
+    this.#sink = sink;
+    this.exchange = exchange;
+  }
+
+  get body(): Buffer {
+    return (this.#body ??= decompressed(this.exchange.body, this.exchange.header("content-encoding")));
+  }
+
+  get text(): string {
+    if (this.#text !== null) return this.#text;
+    const contentType = this.exchange.header("content-type");
+    const label = charsetOfBody(this.body, contentType);
+    if (label !== null && !isKnownCharset(label))
+      this.problem = `the character set ${label} is unknown, and the body was read as UTF-8`;
+    return (this.#text = decodedText(this.body, contentType));
+  }
+
+  /** A body that is in UTF-8 already is not decoded for this. */
+  get utf8(): Buffer {
+    return (this.#utf8 ??=
+      charsetOfBody(this.body, this.exchange.header("content-type")) === null ? this.body : Buffer.from(this.text));
+  }
+
+  /** A cookie that the response does not set may be in the jar, from a redirect or an earlier step. */
+  cookie(name: string): string | undefined {
+    const value = valueSetBy(this.exchange.values?.("set-cookie") ?? [], name);
+    if (value !== undefined) return value ?? undefined;
+    const pairs = this.#sink?.storedCookies?.()?.split(";") ?? [];
+    return pairs.map((pair) => valueOfPair(pair, name)).find((each) => each !== undefined);
+  }
+
+  /** The value is undefined if the body is not JSON. */
+  get json(): unknown {
+    if (!this.#isParsed) this.#json = parseJson(this.text);
+    this.#isParsed = true;
+    return this.#json;
+  }
+
+  /** Returns the value at a simple path, which is given both as its segments and as the steps of the scanner. */
+  valueAt(path: Path, steps: readonly PathStep[]): unknown {
+    const reached = this.#isParsed || this.#scans++ >= MAX_SCANS ? null : followPath(this.utf8, steps);
+    if (reached === null) return valueAt(this.json, path);
+    if (reached.steps === path.length) return reachedString() ?? parseJson(reachedText());
+    if (path[reached.steps] !== "length") return undefined;
+    const value = reached.elements < 0 ? parseJson(reachedText()) : { length: reached.elements };
+    return valueAt(value, path.slice(reached.steps));
+  }
+}
+
+export interface Finder {
+  /** True if the value is the list of all matches, of which there may be none. */
+  readonly findsMany: boolean;
+  /** Returns undefined if the response has no such part. */
+  find(response: ParsedResponse): unknown;
+}
+
+function one(find: Finder["find"]): Finder {
+  return { findsMany: false, find };
+}
+
+/** A regular expression or a selector gives its first match, unless `wantsAll` is true. */
+export function compileSource(source: Source, wantsAll = false): Finder {
+  switch (source.kind) {
+    case "json": {
+      const path = parseJsonPath(source.path);
+      if (path === null) return compileQuery(source.path);
+      const steps = path.map((key) =>
+        typeof key === "string" ? { name: key, index: null } : { name: null, index: key },
+      );
+      return one((response) => response.valueAt(path, steps));
+    }
+    case "header": {
+      const name = source.header.toLowerCase();
+      return one(({ exchange }) => exchange.header(name) ?? undefined);
+    }
+    case "regex":
+      return { findsMany: wantsAll, find: guarded(compileSearch(source, wantsAll)) };
+    case "css": {
+      const { compileSelector } =
+        require("../../../../engine/session/html.ts") as typeof import("../../../../engine/session/html.ts");
+      const select = compileSelector(source, wantsAll);
+      return { findsMany: wantsAll, find: guarded(select) };
+    }
+    case "xpath": {
+      const { compileXPath } =
+        require("../../../../engine/session/xml.ts") as typeof import("../../../../engine/session/xml.ts");
+      return { findsMany: wantsAll, find: guarded(compileXPath(source.path, wantsAll)) };
+    }
+    case "cookie":
+      return one((response) => response.cookie(source.cookie));
+    case "status":
+      return one(({ exchange }) => exchange.status);
+    case "body":
+      return one(({ text }) => text);
+    case "bodySize":
+      return one(({ body }) => body.length);
+  }
+}
+
+/** Arrays and strings have a `length`, as in JavaScript. */
+function valueAt(json: unknown, path: Path): unknown {
+  let value = json;
+  for (const segment of path) {
+    if (segment === "length" && (typeof value === "string" || Array.isArray(value))) {
+      value = value.length;
+      continue;
+    }
+    if (typeof value !== "object" || value === null || JSON.isRawJSON(value)) return undefined;
+    if (typeof segment === "number" ? !Array.isArray(value) : Array.isArray(value)) return undefined;
+    if (!Object.hasOwn(value, segment)) return undefined;
+    value = (value as Record<string | number, unknown>)[segment];
+  }
+  return value;
+}
+
+function compileQuery(path: string): Finder {
+  const query = valid(compileJsonPath(path));
+  const findsMany = !query.singularQuery();
+  const find = ({ json }: ParsedResponse): unknown => {
+    const values = json === undefined ? undefined : query.query(json as JSONValue).values();
+    return findsMany ? values : values?.[0];
+  };
+  return { findsMany, find: guarded(find) };
+}
+
+function compileSearch(
+  { pattern, flags = "", group, header }: Extract<Source, { kind: "regex" }>,
+  wantsAll: boolean,
+): Finder["find"] {
+  const regex = new RegExp(pattern, wantsAll ? `${flags}g` : flags);
+  // The value is the first group if there is one, and otherwise the whole match.
+  // There is no value if the group did not participate in the match.
+  const valueOf = (match: RegExpExecArray | null): string | undefined =>
+    typeof group === "string" ? match?.groups?.[group] : match?.[group ?? (match.length > 1 ? 1 : 0)];
+  const search = (text: string): unknown =>
+    wantsAll
+      ? Array.from(text.matchAll(regex), valueOf).filter((value) => value !== undefined)
+      : valueOf(regex.exec(text));
+  if (header === undefined) return ({ text }) => search(text);
+  return ({ exchange }) => {
+    const text = exchange.header(header);
+    return text === null ? undefined : search(text);
+  };
+}
+
+/** A body that is nested too deeply, or that repeats a group too often, exhausts the stack. Nothing is found then. */
+function guarded(find: Finder["find"]): Finder["find"] {
+  return (response) => {
+    try {
+      return find(response);
+    } catch {
+      return undefined;
+    }
+  };
+}

@@ -1,0 +1,104 @@
+// Compiles the flows of a plan once per run. Each load thread does this for itself.
+
+import { createRequire } from "node:module";
+import { networkOf } from "../../../engine/base/network.ts";
+import { NO_INPUTS, type RunInputs } from "../../../engine/base/resources.ts";
+import { httpOriginsOf } from "../../../engine/session/targets.ts";
+import { reservedValues } from "../../../plan/requests.ts";
+import { identityTemplates } from "../../../plan/syntax/identity.ts";
+import { valid } from "../../../plan/syntax/read-result.ts";
+import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
+import type { Plan, RequestStep, Scenario, Step, ThinkStep } from "../../../plan/types.ts";
+import { httpOptionsOf } from "../../../protocols/http-options.ts";
+import type { Protocols } from "../../../protocols/protocols.ts";
+import type { Program } from "./instructions.ts";
+import { CompiledRequest, type RequestContext } from "./request.ts";
+import { Scope } from "./values/variables.ts";
+
+// Control steps, setup and protobuf are loaded by the first plan that has them, so that a flat flow starts sooner.
+const require = createRequire(import.meta.url);
+const protosModule = (): typeof import("../../../plan/schema/protos.ts") => require("../../../plan/schema/protos.ts");
+
+export interface Flow extends Program<CompiledRequest> {
+  readonly scenario: Scenario;
+  /** A new VU has these values in its slots. The first `lastingCount` are kept from one iteration to the next. */
+  readonly initialSlots: readonly unknown[];
+  readonly lastingCount: number;
+  /** Maps each variable that a step captures or sets to its slot. */
+  readonly named: ReadonlyMap<string, number>;
+  /** True if a threshold needs the fraction of iterations that fail. */
+  readonly ratesIterations: boolean;
+  /** Overflow must keep these values of each tag. */
+  readonly reserved: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/**
+ * Compiles the flows of `scenarios`, in order. A request that needs a file or a secret that is not among the `inputs`
+ * is not sent. Throws PLAN_INVALID for an invalid template.
+ */
+export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenarios = plan.scenarios): Flow[] {
+  const protos = plan.protos === undefined ? null : valid(protosModule().Protos.read(plan.protos));
+  const origins = httpOriginsOf(plan.targets);
+  const [base] = origins;
+  const reserved = reservedValues(plan);
+  const shared = { base, origins, protos, files: inputs.files };
+  const identities =
+    identityTemplates(plan.tls).length === 0 ? null : (require("./identity.ts") as typeof import("./identity.ts"));
+  const common = networkOf(plan, inputs);
+  const ratesIterations = plan.thresholds.some(({ metric }) => metric === ITERATION_FAILED);
+  const ofSetup =
+    plan.setup === undefined
+      ? []
+      : (require("./setup-data.ts") as typeof import("./setup-data.ts")).readSetupData(plan, inputs);
+  return scenarios.map((scenario) => {
+    const scope = new Scope(plan, scenario, inputs);
+    const localAddresses = scenario.http?.localAddresses;
+    const network = localAddresses === undefined ? common : networkOf(plan, inputs, localAddresses);
+    const { instructions, start } = programOf({
+      ...shared,
+      network,
+      identityOf: identities?.compileIdentity(plan.tls!, network!, scope, inputs),
+      scenario,
+      scope,
+      http: httpOptionsOf(scenario.http, origins),
+    });
+    const { named, lastingCount, slotCount } = scope;
+    const initialSlots = new Array<unknown>(slotCount).fill(null);
+    for (const [name, value] of ofSetup) if (named.has(name)) initialSlots[named.get(name)!] = value;
+    return {
+      scenario,
+      instructions,
+      start,
+      initialSlots,
+      lastingCount,
+      named,
+      ratesIterations,
+      reserved,
+    };
+  });
+}
+
+/** Loads the drivers and libraries that a plan's requests need, without connecting to anything. */
+export function loadDrivers(plan: Plan, protocols: Protocols): void {
+  for (const { scenario, instructions } of compileFlows(plan)) {
+    for (const instruction of instructions) {
+      if (instruction.kind !== "request") continue;
+      protocols.load(instruction.step.protocol, scenario);
+      instruction.preload?.();
+    }
+  }
+}
+
+function programOf(context: RequestContext): Program<CompiledRequest> {
+  const { flow, vuSetup } = context.scenario;
+  if (vuSetup !== undefined || !flow.every(isPlain))
+    return (require("./compiler.ts") as typeof import("./compiler.ts")).compileProgram(context);
+  return {
+    instructions: flow.map((step) => (step.kind === "think" ? step : new CompiledRequest(step, context))),
+    start: 0,
+  };
+}
+
+function isPlain(step: Step): step is RequestStep | ThinkStep {
+  return step.kind === "request" || (step.kind === "think" && step.template === undefined);
+}

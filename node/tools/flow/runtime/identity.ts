@@ -1,0 +1,76 @@
+// Gives each iteration the client certificate that its data row names. Connections and TLS sessions are shared only
+// between requests with the same certificate.
+
+import { hash } from "node:crypto";
+import { type Network, pemOf } from "../../../engine/base/network.ts";
+import { RequestError } from "../../../engine/base/outcome.ts";
+import { contextOf } from "../../../engine/base/pem.ts";
+import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { TlsSettings } from "../../../plan/types.ts";
+import { verbatim } from "./values/escape.ts";
+import { compileTemplate } from "./values/template.ts";
+import type { Scope, Variables } from "./values/variables.ts";
+
+/** Each load thread keeps this many certificates of a scenario. One that is dropped keeps its connections. */
+const MAX_IDENTITIES = 10_000;
+
+/** `shared` is the network of the scenario, which has no client certificate. */
+export function compileIdentity(
+  tls: TlsSettings,
+  shared: Network,
+  scope: Scope,
+  inputs: RunInputs,
+): (variables: Variables) => Network {
+  if (shared.flaw !== null) return () => shared;
+  const [certTemplate, keyTemplate] = [
+    compileTemplate(tls.cert!, scope, verbatim),
+    compileTemplate(tls.key!, scope, verbatim),
+  ];
+  const known = new Map<string, { readonly key: string; readonly network: Network }>();
+  const ca = pemOf("ca", tls.ca, inputs);
+  const read = (text: string): string =>
+    Object.hasOwn(inputs.files, text) ? Buffer.from(inputs.files[text]!).toString() : text;
+  return (variables) => {
+    const cert = certTemplate.render(variables);
+    const key = keyTemplate.render(variables);
+    if (cert === null || key === null) {
+      const flaw = flawOf(
+        `{{ ${certTemplate.missing(variables) ?? keyTemplate.missing(variables)} }} in tls has no value`,
+      );
+      return { ...shared, key: flaw.reason, flaw, isOwnIdentity: true };
+    }
+    const found = known.get(cert);
+    if (found?.key === key) return found.network;
+    if (known.size >= MAX_IDENTITIES) known.clear();
+    const network = networkWith(shared, ca, read(cert), read(key));
+    known.set(cert, { key, network });
+    return network;
+  };
+}
+
+/** A TLS context costs about a millisecond, so it is built only when a connection needs it. */
+function networkWith(shared: Network, ca: string | undefined, cert: string, key: string): Network {
+  let built: Pick<Network, "context" | "flaw"> | undefined;
+  const build = (): Pick<Network, "context" | "flaw"> => {
+    try {
+      return { context: contextOf({ ca, cert, key }), flaw: null };
+    } catch (error) {
+      return { context: null, flaw: flawOf((error as Error).message) };
+    }
+  };
+  return {
+    ...shared,
+    key: hash("sha256", JSON.stringify([shared.key, cert, key])),
+    isOwnIdentity: true,
+    get context() {
+      return (built ??= build()).context;
+    },
+    get flaw() {
+      return (built ??= build()).flaw;
+    },
+  };
+}
+
+function flawOf(message: string): RequestError {
+  return new RequestError("other", `not sent: ${message}`);
+}

@@ -1,0 +1,44 @@
+// The instructions that a flow is compiled to. They form one flat list, so that an iteration needs only a position.
+
+import type { ThinkStep } from "../../../plan/types.ts";
+import type { Variables } from "./values/variables.ts";
+
+/** What a control instruction can do with the iteration that runs it. */
+export interface Controlled extends Variables {
+  /** Ends the iteration as failed. `step` is the name under which the summary lists the reason. */
+  fail(step: string, reason: string): void;
+  /** Notes that the VU has got through `vuSetup`. */
+  markReady(): void;
+  recordGroup(name: string, durationMs: number): void;
+}
+
+/** `run` returns the position of the next instruction. */
+export interface Control {
+  readonly kind: "control";
+  run(iteration: Controlled): number;
+}
+
+/** This ends a round of a loop, and is the only instruction that jumps backwards. */
+export interface Repeat {
+  readonly kind: "repeat";
+  readonly to: number;
+}
+
+/** The instructions between each two neighbouring bounds run at the same time. The flow continues at the last bound. */
+export interface Fork {
+  readonly kind: "fork";
+  readonly bounds: readonly number[];
+}
+
+/** With `slot`, the length of the pause is the number that the instruction before it has put there. */
+export interface Pause extends ThinkStep {
+  readonly slot?: number;
+}
+
+export type Instruction<Request> = Request | Pause | Control | Repeat | Fork;
+
+/** The instructions of `vuSetup` come first, and those of the flow begin at `start`. */
+export interface Program<Request> {
+  readonly instructions: readonly Instruction<Request>[];
+  readonly start: number;
+}

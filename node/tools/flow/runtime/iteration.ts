@@ -1,0 +1,150 @@
+// An iteration runs a flow once. It holds the variables of the templates, and decides how the iteration has ended.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Cookies } from "../../../engine/base/driver.ts";
+import type { Table } from "../../../engine/data/tables.ts";
+import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
+import type { Session } from "../../../engine/session/session.ts";
+import { CookieJar } from "../../../protocols/http/cookies.ts";
+import type { BoundFlow, Failure } from "./bound-flow.ts";
+import { type Shared, Strand } from "./strand.ts";
+
+/** What a VU keeps from one iteration to the next. */
+export interface VuState {
+  readonly session: Session;
+  readonly slots: unknown[];
+  /** This is true once the VU has got through `vuSetup`, or if there is none. */
+  isReady: boolean;
+  /** The jar is here only in a scenario with `vuSetup`. Otherwise each iteration has its own. */
+  cookies: Cookies | null;
+}
+
+/**
+ * A failed request does not end an iteration unless its step says so, but a template that needs a failed capture does,
+ * because the later steps would fail as well. An iteration that ends early first waits for its parallel requests, and
+ * then counts as completed, and also as failed if it has a failure.
+ */
+export class FlowIteration implements Iteration, Shared {
+  bagIndex = -1;
+  onEnded: OnEnded | null = null;
+  isRefused = false;
+  isStopping = false;
+  /** This is the first failure. */
+  failure: Failure | null = null;
+  readonly k: number;
+  readonly row: number;
+  readonly vu: number;
+  readonly slots: unknown[];
+  readonly session: Session;
+  readonly #flow: BoundFlow;
+  readonly #state: VuState;
+  readonly #onEnd: OnEnded;
+  readonly #strand: Strand;
+  #isEnded = false;
+
+  constructor(flow: BoundFlow, state: VuState, k: number, row: number, onEnd: OnEnded) {
+    this.k = k;
+    this.row = row;
+    this.vu = state.session.vu;
+    this.slots = state.slots;
+    this.session = state.session;
+    this.#flow = flow;
+    this.#state = state;
+    this.#onEnd = onEnd;
+    this.#strand = new Strand(this, this, state.isReady ? flow.start : 0, flow.instructions.length);
+  }
+
+  get run(): string {
+    return this.session.context.run;
+  }
+
+  get instructions(): BoundFlow["instructions"] {
+    return this.#flow.instructions;
+  }
+
+  get skipsThinking(): boolean {
+    return this.#flow.options.skipsThinking === true;
+  }
+
+  get cookies(): Cookies {
+    return this.#flow.start === 0
+      ? this.session.cookies
+      : (this.#state.cookies ??= new CookieJar(this.#flow.trustsLoopback));
+  }
+
+  begin(intendedMs: number | null, startMs: number): void {
+    this.session.begin(intendedMs, startMs);
+    this.#strand.proceed(startMs);
+  }
+
+  interrupt(): void {
+    if (this.#isEnded) return;
+    this.session.interrupt();
+    this.onCutShort(monotonicMs(), false);
+  }
+
+  rowOf(table: Table, name: string): number {
+    const row = table.rowOf(this.session.context, this.row, this.vu);
+    if (row < 0) this.#stop({ kind: "data_exhausted", step: name, reason: "the table has no unused row left" });
+    return row;
+  }
+
+  /** A failed capture leaves a value of setup or vuSetup as it is, because the VU would lack it from then on. */
+  store(slot: number, value: unknown): void {
+    const { lastingCount, options } = this.#flow;
+    if (value !== null || slot >= lastingCount || !this.#state.isReady || options.phase === "setup")
+      this.slots[slot] = value;
+  }
+
+  markReady(): void {
+    this.#state.isReady = true;
+  }
+
+  recordGroup(name: string, durationMs: number): void {
+    this.#flow.recordGroup(name, durationMs);
+  }
+
+  fail(step: string, reason: string): void {
+    this.#stop({ kind: "iteration_failed", step, reason });
+  }
+
+  /** Teardown goes on after a failed request, because its later steps may still have something to clean up. */
+  onFailure(step: string, reason: string): void {
+    if (this.#flow.options.phase === "teardown") this.failure ??= { kind: "iteration_failed", step, reason };
+    else this.fail(step, reason);
+  }
+
+  onMissingVariable(): void {
+    if (this.#flow.options.phase === undefined) this.isStopping = true;
+  }
+
+  onJoined(endMs: number): void {
+    if (this.failure !== null) this.#flow.recordFailure(this.failure);
+    this.#flow.recordEnd(this.isStopping);
+    this.session.complete(endMs);
+    this.#end(endMs);
+  }
+
+  onCutShort(endMs: number, isRefused: boolean): void {
+    this.isRefused = isRefused;
+    this.isStopping = true;
+    this.#strand.cancel();
+    this.#end(endMs);
+  }
+
+  #stop(failure: Failure): void {
+    this.failure ??= failure;
+    this.isStopping = true;
+  }
+
+  #end(endMs: number): void {
+    const { slots } = this;
+    const { initialSlots, lastingCount } = this.#flow;
+    const { isReady } = this.#state;
+    // A VU that did not get through vuSetup starts afresh with its next iteration.
+    if (!isReady) this.#state.cookies = null;
+    for (let slot = isReady ? lastingCount : 0; slot < slots.length; slot++) slots[slot] = initialSlots[slot];
+    this.#isEnded = true;
+    this.#onEnd(this, endMs);
+  }
+}

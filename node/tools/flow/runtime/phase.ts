@@ -1,0 +1,46 @@
+// Runs the steps of setup or teardown once, as VU 0 with the first row of each table.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import { NO_INPUTS, type Phase, type PhaseResult } from "../../../engine/base/resources.ts";
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { Session } from "../../../engine/session/session.ts";
+import { phaseScenario } from "../../../plan/steps.ts";
+import { maskText } from "../../../plan/syntax/secrets.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { BoundFlow } from "./bound-flow.ts";
+import { compileFlows } from "./flow.ts";
+import { FlowIteration } from "./iteration.ts";
+import { writeSetupData } from "./setup-data.ts";
+
+/** The requests are recorded in the context's arena, with the name of the phase as their scenario. */
+export async function runFlowPhase(
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
+  skipsThinking = false,
+): Promise<Omit<PhaseResult, "series">> {
+  const inputs = context.resources ?? NO_INPUTS;
+  const flow = compileFlows(plan, inputs, [phaseScenario(plan, phase)])[0]!;
+  const state = {
+    session: new Session(context, 0, flow.scenario.http?.secureLoopback),
+    slots: [...flow.initialSlots],
+    isReady: true,
+    cookies: null,
+  };
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  const iteration = new FlowIteration(new BoundFlow(flow, context, { phase, skipsThinking }), state, 0, 0, resolve);
+  iteration.begin(null, monotonicMs());
+  await promise;
+  const why = failureOf(iteration);
+  if (why !== null) return { outcome: "failed", data: null, error: maskText(why) };
+  const values = new Map(
+    [...flow.named].flatMap(([name, slot]) => (state.slots[slot] === null ? [] : [[name, state.slots[slot]]])),
+  );
+  return { outcome: "passed", data: phase === "setup" ? writeSetupData(values, plan, inputs) : null, error: "" };
+}
+
+function failureOf({ failure, isRefused, isStopping }: FlowIteration): string | null {
+  if (failure !== null) return failure.step === "fail" ? failure.reason : `${failure.step}: ${failure.reason}`;
+  if (isRefused) return "this agent's allow-list refuses a target of the plan; allow it with --allow-target";
+  return isStopping ? "the target closed a connection without reading the request" : null;
+}

@@ -1,0 +1,176 @@
+// A strand runs a range of instructions one after the other. An iteration has one, and one more for each parallel step.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Cookies } from "../../../engine/base/driver.ts";
+import type { Waiter } from "../../../engine/base/gate.ts";
+import { type Sleeper, wakeAfterReads, wakeInTurn } from "../../../engine/base/wake-ups.ts";
+import type { Caller } from "../../../engine/session/call.ts";
+import type { Session } from "../../../engine/session/session.ts";
+import type { BoundRequest } from "./bound-request.ts";
+import type { Receiver } from "./checks/checks.ts";
+import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";
+import { awaitTurn, leaveTurn, SLICE_MS } from "./turns.ts";
+
+/** A strand reports to this when it has run its last instruction, or has stopped because the iteration is ending. */
+interface Parent {
+  onJoined(nowMs: number): void;
+}
+
+/** The state that the strands of one iteration share. */
+export interface Shared extends Controlled, Parent {
+  readonly instructions: readonly Instruction<BoundRequest>[];
+  readonly session: Session;
+  readonly cookies: Cookies;
+  readonly skipsThinking: boolean;
+  /** Once this is true, no strand begins another instruction. */
+  readonly isStopping: boolean;
+  store(slot: number, value: unknown): void;
+  /** A request has failed in a way that its step counts. */
+  onFailure(step: string, reason: string): void;
+  /** A request was not sent because a variable has no value. */
+  onMissingVariable(): void;
+  onCutShort(endMs: number, isRefused: boolean): void;
+}
+
+export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
+  readonly variables: Shared;
+  readonly #parent: Parent;
+  readonly #end: number;
+  #next: number;
+  /** This is the request whose end the strand waits for. */
+  #awaited: BoundRequest | null = null;
+  #isEvaluated = false;
+  /** This is true while `proceed` starts a request or a fork, and will itself go on if that ends at once. */
+  #isStarting = false;
+  #timer: NodeJS.Timeout | null = null;
+  #children: Strand[] | null = null;
+  #runningChildren = 0;
+  #isCancelled = false;
+
+  constructor(shared: Shared, parent: Parent, start: number, end: number) {
+    this.variables = shared;
+    this.#parent = parent;
+    this.#next = start;
+    this.#end = end;
+  }
+
+  /** Runs instructions until one has to be waited for. This is a loop, because thousands may end synchronously. */
+  proceed(startMs: number): void {
+    const shared = this.variables;
+    const { instructions } = shared;
+    let nowMs = startMs;
+    let rounds = 0;
+    while (this.#next < this.#end && !shared.isStopping) {
+      const instruction = instructions[this.#next++]!;
+      if (instruction.kind === "control") this.#next = instruction.run(shared);
+      else if (instruction.kind === "repeat") {
+        this.#next = instruction.to;
+        // A round that has waited for something has already given the thread up.
+        if (rounds++ === 0) continue;
+        nowMs = monotonicMs();
+        if (nowMs - startMs > SLICE_MS) return awaitTurn(this);
+      } else if (instruction.kind === "think") return this.#think(instruction);
+      else {
+        this.#isStarting = true;
+        if (instruction.kind === "fork") this.#fork(instruction, nowMs);
+        else this.#send(instruction, nowMs);
+        this.#isStarting = false;
+        if (this.#awaited !== null || this.#runningChildren > 0 || this.#isCancelled) return;
+        nowMs = monotonicMs();
+      }
+    }
+    this.#parent.onJoined(nowMs);
+  }
+
+  /** Continues a loop that has given up the thread, once the lease allows it. */
+  resume(): void {
+    if (this.#isCancelled) return;
+    const { gate } = this.variables.session.context;
+    const nowMs = monotonicMs();
+    if (gate.isOpen(nowMs)) this.proceed(nowMs);
+    else gate.wait(this);
+  }
+
+  /** Continues after a pause or a response. */
+  wake(): void {
+    this.#timer = null;
+    if (!this.#isCancelled) this.proceed(monotonicMs());
+  }
+
+  /** Stops the strand and its children for good. The session aborts their requests. */
+  cancel(): void {
+    this.#isCancelled = true;
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    leaveTurn(this);
+    this.variables.session.context.gate.leave(this);
+    for (const child of this.#children ?? []) child.cancel();
+  }
+
+  /** The value itself has already come through `onValue`, with its type. */
+  onCapture(): void {}
+
+  onValue(slot: number, value: unknown): void {
+    this.variables.store(slot, value);
+  }
+
+  onEvaluated(failure: string | null): void {
+    this.#isEvaluated = true;
+    if (failure !== null) this.variables.onFailure(this.#awaited!.compiled.step.name, failure);
+  }
+
+  onDone(endMs: number): void {
+    const { compiled } = this.#awaited!;
+    this.#awaited = null;
+    // The session evaluates nothing if it refuses a URL that is not on a target.
+    if (compiled.failsIfUnsent && !this.#isEvaluated)
+      this.variables.onFailure(compiled.step.name, "not sent: the URL is not on a target of the plan");
+    this.#continue(endMs);
+  }
+
+  onCutShort(endMs: number, isRefused: boolean): void {
+    this.variables.onCutShort(endMs, isRefused);
+  }
+
+  onJoined(nowMs: number): void {
+    if (--this.#runningChildren === 0) this.#continue(nowMs);
+  }
+
+  #continue(endMs: number): void {
+    if (this.#isStarting) return;
+    if (this.#next === this.#end) this.#parent.onJoined(endMs);
+    else wakeAfterReads(this);
+  }
+
+  #send(step: BoundRequest, nowMs: number): void {
+    const shared = this.variables;
+    const { compiled } = step;
+    const operation = step.operationOf(shared);
+    const request = compiled.constant ?? compiled.prepare(shared, compiled.usesCookies ? shared.cookies : undefined);
+    // A unique table may have run out while the templates were rendered.
+    if (shared.isStopping) return;
+    if ("reason" in request) {
+      shared.session.refuse(operation, request, nowMs);
+      if (compiled.failsIfUnsent) shared.onFailure(compiled.step.name, request.reason);
+      if (request.kind === "capture") shared.onMissingVariable();
+      return;
+    }
+    this.#awaited = step;
+    this.#isEvaluated = false;
+    shared.session.send(operation, request, this, nowMs);
+  }
+
+  #fork({ bounds }: Fork, nowMs: number): void {
+    const children = bounds.slice(1).map((end, i) => new Strand(this.variables, this, bounds[i]!, end));
+    this.#next = bounds.at(-1)!;
+    this.#children = children;
+    this.#runningChildren = children.length;
+    for (const [i, child] of children.entries()) if (!this.#isCancelled) child.proceed(i === 0 ? nowMs : monotonicMs());
+  }
+
+  #think({ minMs, maxMs, slot }: Pause): void {
+    const { session, skipsThinking, slots } = this.variables;
+    const durationMs = slot !== undefined ? (slots[slot] as number) : minMs + Math.random() * (maxMs - minMs);
+    session.think(durationMs);
+    this.#timer = setTimeout(wakeInTurn, skipsThinking ? 0 : durationMs, this);
+  }
+}

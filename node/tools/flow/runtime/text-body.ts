@@ -1,0 +1,51 @@
+// Compiles a text body that repeats form fields for lists, or that is sent in another character set than UTF-8.
+
+import { isUtf8 } from "node:buffer";
+import { createRequire } from "node:module";
+import type { Unsendable } from "../../../engine/session/session.ts";
+import type { RequestStep } from "../../../plan/types.ts";
+import { type EscapeContext, escapeComponent, inBody } from "./values/escape.ts";
+import { compileQuery } from "./values/query.ts";
+import type { Template } from "./values/template.ts";
+import type { Scope, Variables } from "./values/variables.ts";
+
+const require = createRequire(import.meta.url);
+
+/** This stands for `%` in the bytes beyond ASCII that come from the variables of a raw form. */
+const MARK = "%\0";
+
+export function compileTextBody(
+  { body, bodyFormat = "text", textBody }: RequestStep,
+  compile: (text: string, escapes: EscapeContext) => Template,
+  scope: Scope,
+): (variables: Variables) => string | Uint8Array | Unsendable | null {
+  const { hasFields, charset } = textBody!;
+  // What the plan has percent-encoded itself in a raw form is sent as it is.
+  const marked = (value: string): string => escapeComponent(value).replace(/%(?=[89A-F])/g, MARK);
+  const { render } = hasFields
+    ? compileQuery(body!, compile, scope)
+    : compile(body!, bodyFormat === "form" ? () => marked : inBody(bodyFormat, body!));
+  if (charset === null) return render;
+  const iconv = require("iconv-lite") as typeof import("iconv-lite");
+  const unsendable: Unsendable = { kind: "other", reason: `not sent: the body has a character that ${charset} lacks` };
+  const encode = (text: string): Buffer | null => {
+    const bytes = iconv.encode(text, charset);
+    // The library writes a question mark for a character that the set lacks.
+    return iconv.decode(bytes, charset, { stripBOM: /^utf-?(?:16|32)$/i.test(charset) }) === text ? bytes : null;
+  };
+  // oxlint-disable-next-line no-control-regex
+  const escaped = hasFields ? /(?:%[89A-F][\dA-F])+/g : /(?:%\0[\dA-F]{2})+/g;
+  return (variables) => {
+    let text = render(variables);
+    if (text === null) return null;
+    let isWhole = true;
+    if (bodyFormat === "form")
+      text = text.replace(escaped, (run) => {
+        const utf8 = Buffer.from(run.replace(/[^\dA-F]/g, ""), "hex");
+        const bytes = isUtf8(utf8) ? encode(utf8.toString()) : utf8;
+        isWhole &&= bytes !== null;
+        return bytes?.toString("hex").toUpperCase().replace(/../g, "%$&") ?? "";
+      });
+    return (isWhole ? encode(text) : null) ?? unsendable;
+  };
+}

@@ -1,0 +1,156 @@
+// The variables of an iteration: the built-in ones, the fields of its data rows, and the values that steps have defined.
+
+import { randomInt, randomUUID } from "node:crypto";
+import { createRequire } from "node:module";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import { NO_INPUTS, type RunInputs } from "../../../../engine/base/resources.ts";
+import type { Table } from "../../../../engine/data/tables.ts";
+import { connectsWith, logsInWith, repeatsClientIds } from "../../../../plan/schedule/identities.ts";
+import { vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
+import { stepsIn } from "../../../../plan/steps.ts";
+import type { Reference } from "../../../../plan/syntax/expression.ts";
+import type { Builtin, TIMESTAMP } from "../../../../plan/syntax/template.ts";
+import type { DataTable, Plan, Scenario, Step } from "../../../../plan/types.ts";
+import { parseJson } from "./values.ts";
+
+const require = createRequire(import.meta.url);
+
+/** The per-iteration values that templates read. */
+export interface Variables {
+  /** The number of the iteration, which is unique within its scenario across the whole swarm. */
+  readonly k: number;
+  /** This number selects the row of a data table. It equals `k`, except in executors whose `k` has gaps. */
+  readonly row: number;
+  /** The number of the VU that runs the iteration. */
+  readonly vu: number;
+  readonly run: string;
+  /** The values in the slots that `Scope` hands out. A slot is null while it has no value. */
+  readonly slots: unknown[];
+  /** Returns the iteration's row of a table, or -1 if a unique table has none left. */
+  rowOf(table: Table, name: string): number;
+}
+
+/** These stand in while a constant is computed. */
+export const NO_VARIABLES: Variables = { k: 0, row: 0, vu: 0, run: "", slots: [], rowOf: () => -1 };
+
+/** Reads a variable or evaluates an expression. Returns undefined if there is no value. */
+export type Reader = (variables: Variables) => unknown;
+
+const READERS: Readonly<Record<Builtin | typeof TIMESTAMP, Reader>> = {
+  iterationInTest: ({ k }) => k,
+  vu: ({ vu }) => vu,
+  run: ({ run }) => run,
+  uuid: () => randomUUID(),
+  randomInt: () => randomInt(0, 2 ** 31),
+  timestamp: () => Date.now(),
+};
+
+/**
+ * The variables that the templates of one scenario may use. Those of steps shadow data fields, which shadow built-ins.
+ * The first slots are those of setup, and the next those of vuSetup.
+ */
+export class Scope {
+  /** The values of this many slots last as long as the VU. */
+  readonly lastingCount: number;
+  readonly #plan: Plan;
+  readonly #scenario: Scenario;
+  readonly #inputs: RunInputs;
+  readonly #named = new Map<string, number>();
+  /** These slots hold the row that each table has given to the iteration. */
+  readonly #rows = new Map<string, number>();
+  #tables: Readonly<Record<string, Table>> | null = null;
+  #slotCount = 0;
+
+  constructor(plan: Plan, scenario: Scenario, inputs = NO_INPUTS) {
+    this.#plan = plan;
+    this.#scenario = scenario;
+    this.#inputs = inputs;
+    this.#declare([...(plan.setup ?? []), ...(scenario.vuSetup ?? [])]);
+    this.lastingCount = this.#slotCount;
+    this.#declare(scenario.flow);
+  }
+
+  /** The count is final only when the whole flow has been compiled. */
+  get slotCount(): number {
+    return this.#slotCount;
+  }
+
+  /** Maps each variable that a step captures or sets to its slot. */
+  get named(): ReadonlyMap<string, number> {
+    return this.#named;
+  }
+
+  /** Returns a slot for the state of a step, such as the round of a loop. It is null when an iteration begins. */
+  newSlot(): number {
+    return this.#slotCount++;
+  }
+
+  /** Gives variables slots of their own while `compile` runs, so that nested loops can use the same names. */
+  within<T>(variables: readonly (readonly [name: string, slot: number])[], compile: () => T): T {
+    const outer = variables.map(([name]) => [name, this.#named.get(name)] as const);
+    for (const [name, slot] of variables) this.#named.set(name, slot);
+    const compiled = compile();
+    for (const [name, slot] of outer) {
+      if (slot === undefined) this.#named.delete(name);
+      else this.#named.set(name, slot);
+    }
+    return compiled;
+  }
+
+  /** Returns the value of an environment variable or a secret, or undefined if this agent lacks it. */
+  constant({ kind, name }: Reference): string | undefined {
+    const values = (kind === "env" ? this.#plan.env : this.#inputs.secrets) ?? {};
+    return Object.hasOwn(values, name) ? values[name] : undefined;
+  }
+
+  /** Returns the function that reads a variable. Throws PLAN_INVALID if no such variable exists. */
+  reader(variable: string): Reader {
+    const slot = this.#named.get(variable);
+    if (slot !== undefined) return ({ slots }) => slots[slot] ?? undefined;
+    for (const [name, table] of Object.entries(this.#plan.data)) {
+      const column = table.fields.indexOf(variable);
+      if (column >= 0 && (table.rows.length > 0 || table.file !== undefined))
+        return this.#fieldReader(name, table, column);
+    }
+    if (variable === "vu" && repeatsClientIds(this.#plan, this.#scenario)) return this.#uniqueVu();
+    if (Object.hasOwn(READERS, variable)) return READERS[variable as Builtin];
+    const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";
+    throw new LoadswarmError("PLAN_INVALID", `template uses {{ ${variable} }}, which is not defined`, hint);
+  }
+
+  #declare(flow: readonly Step[]): void {
+    for (const step of stepsIn(flow)) {
+      const captured = step.kind === "request" ? step.captures.map(({ variable }) => variable) : [];
+      for (const name of step.kind === "set" ? step.values.map(([variable]) => variable) : captured)
+        if (!this.#named.has(name)) this.#named.set(name, this.newSlot());
+    }
+  }
+
+  /** Returns a reader of a number that starts at 0 like `vu`, but that no VU of another scenario has. */
+  #uniqueVu(): (variables: Variables) => number {
+    const index = this.#plan.scenarios.findIndex(({ name }) => name === this.#scenario.name);
+    const idOf = index < 0 ? (vu: number) => vu + 1 : vuIdsOf(this.#plan, index);
+    return ({ vu }) => idOf(vu) - 1;
+  }
+
+  #fieldReader(name: string, data: DataTable, column: number): Reader {
+    const { rows, order, file } = data;
+    // A connection logs in once, so its VU keeps the row that it logged in with.
+    const keepsRow = logsInWith(this.#scenario, data) || connectsWith(this.#plan, this.#scenario, data);
+    const ownRow = keepsRow ? this.#uniqueVu() : null;
+    // In sequence, rows are selected by iteration number, so the swarm as a whole reads the table in order.
+    if (order === undefined && file === undefined && ownRow === null)
+      return ({ row }) => rows[row % rows.length]![column];
+    const { openTables } =
+      require("../../../../engine/data/tables.ts") as typeof import("../../../../engine/data/tables.ts");
+    const table = (this.#tables ??= openTables(this.#plan, this.#inputs.files))[name]!;
+    if (!this.#rows.has(name)) this.#rows.set(name, this.newSlot());
+    const slot = this.#rows.get(name)!;
+    return (variables) => {
+      const row = (variables.slots[slot] ??=
+        ownRow === null ? variables.rowOf(table, name) : ownRow(variables) % table.rowCount) as number;
+      const text = row < 0 ? null : table.text(row, column);
+      return text === null ? undefined : table.isJson(row, column) ? parseJson(text) : text;
+    };
+  }
+}

@@ -1,0 +1,102 @@
+// Gives the summary of a finished run to the script's handleSummary, and writes what that and --summary-export ask for.
+
+import { SecretsDirectory } from "../../../agent/runs/secrets.ts";
+import { destinationOf, writeAtomically } from "../../../cli/output/atomic-file.ts";
+import { printLogLine } from "../../../cli/output/log-line.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { fileReason } from "../../../common/file-errors.ts";
+import { type Io, wantsColour } from "../../../common/io.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import type { LogLine } from "../../../engine/base/resources.ts";
+import { Job } from "../../../engine/sandbox/job.ts";
+import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
+import { filesOf } from "../../../loader/files/plan-files.ts";
+import { readDuration } from "../../../plan/syntax/units.ts";
+import type { ScriptFlags } from "../flags.ts";
+import type { LoadedScript } from "../loader/load-script.ts";
+import { type K6Summary, summaryData, summaryExport } from "./summary-data.ts";
+import type { SummaryInput, SummaryOutput } from "./summary-job.ts";
+
+/** This is the default of k6's option `handleSummaryTimeout`. */
+const HANDLE_SUMMARY_TIMEOUT_MS = 120_000;
+
+export interface AfterRunFlags extends ScriptFlags {
+  /** handleSummary may send to these hosts, or else to loopback. */
+  readonly "allow-target"?: readonly string[];
+  readonly "secrets-dir"?: string | null;
+  /** Turns the data into another format, which handleSummary and the export then get. */
+  readonly reshapeSummary?: ((data: K6Summary) => object) | undefined;
+}
+
+/**
+ * Resolves to true if the script has replaced the text summary. As in k6, an exception in handleSummary or a file of
+ * it that cannot be written is reported, and does not change the exit code.
+ * @throws LoadswarmError OUTPUT_FAILED if --summary-export cannot be written
+ */
+export async function afterScriptRun(
+  loaded: LoadedPlan & Partial<LoadedScript>,
+  summary: Summary,
+  flags: AfterRunFlags,
+  io: Pick<Io, "env" | "stdout" | "stderr">,
+  setupData: string | null = null,
+): Promise<boolean> {
+  const exportFile = flags["summary-export"] ?? (io.env["K6_SUMMARY_EXPORT"] || null);
+  if (exportFile === null && loaded.hasHandleSummary !== true) return false;
+  const data = summaryData(summary, {
+    options: loaded.plan.script!.options,
+    setupData,
+    timeMetrics: loaded.timeMetrics ?? [],
+    isStdOutTTY: io.stdout.isTTY === true,
+    isStdErrTTY: io.stderr.isTTY === true,
+    noColor: !wantsColour(io.stdout, io.env),
+  });
+  const reshaped = flags.reshapeSummary?.(data);
+  const outputs = loaded.hasHandleSummary === true ? await handleSummary(loaded, reshaped ?? data, flags, io) : {};
+  for (const [path, content] of Object.entries(outputs)) {
+    try {
+      write(path, content, io);
+    } catch (error) {
+      printLogLine({ level: "error", text: `handleSummary: ${(error as Error).message}` }, io);
+    }
+  }
+  if (exportFile !== null) write(exportFile, reshaped ? JSON.stringify(reshaped, null, 4) : summaryExport(data), io);
+  return Object.keys(outputs).length > 0;
+}
+
+async function handleSummary(
+  loaded: LoadedPlan,
+  data: Partial<K6Summary>,
+  flags: AfterRunFlags,
+  io: Pick<Io, "stderr">,
+): Promise<SummaryOutput> {
+  const { plan } = loaded;
+  const job = new Job<SummaryInput, SummaryOutput, LogLine>(new URL("./summary-job.ts", import.meta.url), {
+    hasNetwork: true,
+  });
+  const onEvent = (line: LogLine): void => printLogLine(line, io);
+  const allow = flags["allow-target"] ?? [];
+  const timeout = readDuration(plan.script!.options["handleSummaryTimeout"]);
+  try {
+    const directory = new SecretsDirectory(flags["secrets-dir"] ?? null, []);
+    const secrets = await directory.read(await directory.list());
+    return await job.run(
+      { plan, data, guard: allow.length > 0 ? { allow } : { loopbackOnly: true }, secrets },
+      { files: filesOf(loaded), timeoutMs: timeout.ok ? timeout.value : HANDLE_SUMMARY_TIMEOUT_MS, onEvent },
+    );
+  } catch (error) {
+    onEvent({ level: "error", text: `handleSummary failed: ${(error as Error).message}` });
+    return {};
+  } finally {
+    job.cancel();
+  }
+}
+
+function write(path: string, content: string | Uint8Array, io: Pick<Io, "stdout" | "stderr">): void {
+  if (path === "stdout" || path === "stderr") return void io[path].write(content);
+  try {
+    writeAtomically(destinationOf(path), content as string);
+  } catch (error) {
+    const message = `cannot write ${path}: ${fileReason(error, "write")}`;
+    throw new LoadswarmError("OUTPUT_FAILED", message, "Check that its folder exists and can be written.", error);
+  }
+}

@@ -1,0 +1,64 @@
+// Reads k6's JSON configuration file.
+
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { warn } from "../../../cli/warnings.ts";
+import { MAX_NESTING, tooDeepAt } from "../../../common/code-limits.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { fileReason } from "../../../common/file-errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { readBounded } from "../../../loader/files/bounded-file.ts";
+
+/** Certificates in `tlsAuth` are the largest values that such a file has. */
+const MAX_CONFIG_BYTES = 16 * 1024 * 1024;
+
+export interface ConfigFile {
+  readonly file: string;
+  /** The keys that a script's options have too. */
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly out: readonly string[];
+  readonly webDashboard: boolean;
+}
+
+/** Without a name it reads k6's default file, if there is one. @throws LoadswarmError CONFIG_INVALID */
+export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stderr">): ConfigFile {
+  const file = named ?? defaultConfigFile(io.env);
+  const invalid = (why: string, cause?: unknown): LoadswarmError =>
+    new LoadswarmError("CONFIG_INVALID", `${file}: ${why}`, 'k6\'s configuration is JSON, like {"vus": 10}.', cause);
+  let document: unknown;
+  try {
+    const text = readBounded(file, MAX_CONFIG_BYTES);
+    if (text === null) throw new Error("it is larger than 16 MiB");
+    if (tooDeepAt(text) !== null) throw new Error(`it is nested more than ${MAX_NESTING} levels deep`);
+    document = JSON.parse(text) ?? {};
+  } catch (error) {
+    const isAbsent =
+      named === null && ["ENOENT", "ENOTDIR", "EACCES"].includes((error as { code?: string }).code ?? "");
+    // The parser's message would quote the file, which may hold a token.
+    const why = error instanceof SyntaxError ? `it is not JSON${/ \(line .*/.exec(error.message)?.[0] ?? ""}` : null;
+    if (!isAbsent) throw invalid(why ?? fileReason(error, "read"), error);
+    document = {};
+  }
+  if (typeof document !== "object" || Array.isArray(document)) throw invalid("it is not a JSON object");
+  const { out, webDashboard, collectors, noArchiveUpload, ...options } = document as Record<string, unknown>;
+  const outputs = out ?? [];
+  if (!Array.isArray(outputs) || outputs.some((each) => typeof each !== "string"))
+    throw invalid("out must be an array of text");
+  if (typeof (webDashboard ?? false) !== "boolean") throw invalid("webDashboard must be true or false");
+  if (noArchiveUpload === true) warn(`${file}: noArchiveUpload has no effect: it is for Grafana Cloud`, io);
+  for (const name of Object.keys(collectors ?? {})) {
+    const why = name === "cloud" ? "it is for Grafana Cloud" : "set that output's K6_ variables instead";
+    warn(`${file}: collectors.${name} has no effect: ${why}`, io);
+  }
+  return { file, options, out: outputs, webDashboard: webDashboard === true };
+}
+
+export function defaultConfigFile(env: Io["env"]): string {
+  return join(configFolder(env), "k6", "config.json");
+}
+
+function configFolder(env: Io["env"]): string {
+  const home = env["HOME"] || homedir();
+  if (process.platform === "darwin") return join(home, "Library", "Application Support");
+  return env[process.platform === "win32" ? "APPDATA" : "XDG_CONFIG_HOME"] || join(home, ".config");
+}

@@ -1,0 +1,106 @@
+// `loadswarm k6 run` runs a script or an archive on this machine, or with --to on a swarm.
+
+import type { Adaptation } from "../../../cli/invocation.ts";
+import { printLogLine } from "../../../cli/output/log-line.ts";
+import type { Progress } from "../../../cli/output/progress.ts";
+import { errorOf } from "../../../cli/source/load-source.ts";
+import { launch } from "../../../cli/tool-command/launch.ts";
+import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
+import { printWarning } from "../../../cli/warnings.ts";
+import { EXIT } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { printable } from "../../../common/printable.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import { type Loaded, load } from "../../../loader/load.ts";
+import type { LoadedScript } from "../loader/load-script.ts";
+import { dashboardOf, isDashboard } from "./dashboard.ts";
+import { CommandLineError } from "./errors.ts";
+import { K6_VERSION } from "./flags.ts";
+import { K6Log } from "./log.ts";
+import type { Settings } from "./settings.ts";
+import type { K6Summary } from "./summary-data.ts";
+import { machineReadable, trendCellsOf } from "./summary.ts";
+
+export async function run(source: string, settings: Settings, destination: Destination, bare: Io): Promise<number> {
+  const isLocal = destination.command === "run";
+  const mode = settings.oneOf("summary-mode", ["compact", "full", "legacy", "disabled"]) ?? "compact";
+  const hasSummary = mode !== "disabled" && !settings.isOn("no-summary");
+  const named = settings.list("out").filter((output) => output !== "");
+  const outputs = named.length > 0 ? named : settings.config.out;
+  const translated = {
+    ...dashboardOf(settings, outputs, isLocal, bare),
+    ...(await secretsOf(settings, destination)),
+    out: outputs.filter((output) => !isDashboard(output)),
+    reshapeSummary: settings.isOn("new-machine-readable-summary")
+      ? (data: K6Summary) => machineReadable(data, source, K6_VERSION)
+      : undefined,
+    "summary-export": hasSummary ? settings.text("summary-export") : null,
+    "summary-mode": hasSummary ? (mode === "legacy" ? "full" : mode) : "disabled",
+  };
+  const forLoader = settings.forLoader(true, isLocal && translated.ui !== true);
+  const inputs = [source, settings.config.file];
+  using log = new K6Log(settings, inputs, bare, !isLocal || destination.values.agents > 1);
+  const io: Io = { ...bare, env: environmentOf(settings, forLoader.k6.features, bare.env), onScriptLog: log.onLog };
+  const adaptation: Adaptation = {
+    usesK6Names: true,
+    async load(): Promise<Loaded> {
+      const options = { ...destination.values, ...forLoader };
+      const result = await load(source, options, {
+        kind: "k6",
+        env: bare.env,
+        onLog: (line) => printLogLine(line, io),
+      });
+      for (const each of result.diagnostics) if (each.severity === "warning") printWarning(each, io);
+      if (result.ok) return result;
+      throw errorOf(result);
+    },
+    follow: ({ plan, timeMetrics = [] }: Loaded & Partial<LoadedScript>, usual) => ({
+      trendCells: trendCellsOf(plan.script!.options, timeMetrics),
+      inputs: [...(usual.inputs ?? []), ...inputs],
+      progress: settings.flag("quiet").at(-1) === "true" ? noProgress(io) : undefined,
+      exitCodeOf,
+      onLog: log.onLog,
+      // As in k6, handleSummary() is a part of the summary.
+      ...(hasSummary ? {} : { afterRun: undefined }),
+    }),
+  };
+  const code = await launch(destination, source, translated, io, adaptation);
+  return code === EXIT.interrupted ? EXIT.stoppedByPerson : code;
+}
+
+function noProgress(io: Io): Progress {
+  return { update() {}, untilNextMs: () => 0, note: (text) => io.stderr.write(`${printable(text)}\n`), stop() {} };
+}
+
+/** k6 has the same code for a threshold that aborts a test as for one that fails at its end. */
+function exitCodeOf({ state, abort }: Summary, usual: number): number {
+  return usual === EXIT.abortedByThreshold && state === "aborted" && abort === undefined
+    ? EXIT.thresholdsFailed
+    : usual;
+}
+
+/** Returns the variables for the outputs and the summary. The script gets those of the user. */
+function environmentOf(settings: Settings, features: readonly string[] | null, env: Io["env"]): Io["env"] {
+  const hasNativeHistograms = [features ?? settings.config.options["features"]].flat().includes("native-histograms");
+  return {
+    ...env,
+    K6_OUT: undefined,
+    ...(settings.flag("no-color").at(-1) === "true" || env["K6_NO_COLOR"] ? { NO_COLOR: "1" } : {}),
+    ...(hasNativeHistograms ? { K6_PROMETHEUS_RW_TREND_AS_NATIVE_HISTOGRAM: "true" } : {}),
+  };
+}
+
+async function secretsOf(settings: Settings, destination: Destination): Promise<{ "secrets-dir"?: string }> {
+  const flag = settings.sourceOf("secret-source");
+  const sources = flag.startsWith("--")
+    ? settings.flag("secret-source")
+    : [settings.text("secret-source") ?? []].flat();
+  if (sources.length === 0) return {};
+  if (destination.command === "publish") {
+    const hint = "Secrets never travel to a swarm. Give each agent a --secrets-dir.";
+    throw new CommandLineError(`${flag} cannot be used with --to`, hint);
+  }
+  if (destination.values["secrets-dir"] !== null)
+    throw new CommandLineError(`${flag} and --secrets-dir cannot be used together`);
+  return { "secrets-dir": (await import("./secret-sources.ts")).secretsFolder(sources) };
+}

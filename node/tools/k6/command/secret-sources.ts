@@ -1,0 +1,76 @@
+// Turns k6's secret sources into a folder with a file for each secret, which is how agents take them.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileReason } from "../../../common/file-errors.ts";
+import { readBounded } from "../../../loader/files/bounded-file.ts";
+import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
+import { CommandLineError } from "./errors.ts";
+
+/** Every load thread gets a copy of all secrets. */
+const MAX_SOURCE_BYTES = 1024 * 1024;
+
+interface SecretSource {
+  readonly name: string;
+  readonly isDefault: boolean;
+  readonly secrets: readonly (readonly [key: string, value: string])[];
+}
+
+/** The folder is readable by its owner alone, and ends with the process. @throws CommandLineError */
+export function secretsFolder(written: readonly string[]): string {
+  const sources = written.map(sourceOf);
+  const twice = sources.find(({ name }, i) => sources.findIndex((other) => other.name === name) !== i);
+  if (twice !== undefined)
+    throw new CommandLineError(`two secret sources have the name ${twice.name}`, "Add name=NAME to one of them.");
+  if (sources.filter(({ isDefault }) => isDefault).length > 1)
+    throw new CommandLineError("only one secret source can be the default");
+  const folder = mkdtempSync(join(tmpdir(), "loadswarm-secrets-"));
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+  for (const { name, isDefault, secrets } of sources) {
+    for (const [key, value] of secrets) {
+      const names = [
+        fileNameOfSecret(key, name),
+        ...(isDefault || sources.length === 1 ? [fileNameOfSecret(key)] : []),
+      ];
+      try {
+        for (const file of names) writeFileSync(join(folder, file), value, { mode: 0o600 });
+      } catch (error) {
+        throw new CommandLineError(`a secret of ${name} cannot be stored: ${fileReason(error, "write")}`);
+      }
+    }
+  }
+  return folder;
+}
+
+/** No message quotes what was written, because it may be a secret. */
+function sourceOf(written: string): SecretSource {
+  const [type = "", rest = ""] = written.split(/=(.*)/s);
+  const items = rest.split(",");
+  const name = items.findLast((item) => item.startsWith("name="))?.slice("name=".length) || type;
+  const own = items.filter((item) => item !== "default" && item !== "" && !item.startsWith("name="));
+  if (type !== "file" && type !== "mock") {
+    const hint = "Write --secret-source file=PATH, where each line of the file is KEY=VALUE.";
+    throw new CommandLineError(`the secret source ${/^\w{1,12}$/.test(type) ? type : "given"} is not available`, hint);
+  }
+  const lines = type === "mock" ? own : linesOf(own.at(-1)?.replace(/^filename=/, "") ?? "");
+  const secrets = lines.flatMap((line, i) => {
+    const [key = "", value] = line.split(/=(.*)/s);
+    if (line.trim() === "") return [];
+    if (key !== "" && value !== undefined) return [[key, value] as const];
+    throw new CommandLineError(
+      `${type === "mock" ? "item" : "line"} ${i + 1} of the secret source ${name} is not KEY=VALUE`,
+    );
+  });
+  return { name, isDefault: items.includes("default"), secrets };
+}
+
+function linesOf(file: string): string[] {
+  try {
+    const text = readBounded(file, MAX_SOURCE_BYTES);
+    if (text === null) throw new Error("it is larger than 1 MiB");
+    return text.split(/\r\n?|\n/);
+  } catch (error) {
+    throw new CommandLineError(`the secret source ${file} cannot be read: ${fileReason(error, "read")}`, "", error);
+  }
+}

@@ -1,0 +1,46 @@
+// Calls a script's handleSummary inside the sandbox that `afterScriptRun` starts.
+
+import { type GuardPolicy, TargetGuard } from "../../../engine/base/guard.ts";
+import type { LogLine, RunInputs } from "../../../engine/base/resources.ts";
+import { allocateArena } from "../../../engine/recording/arena.ts";
+import { maskOf } from "../../../engine/recording/secret-mask.ts";
+import { shapeOf } from "../../../engine/recording/shape.ts";
+import type { JobHost } from "../../../engine/sandbox/job.ts";
+import { limitedLog } from "../../../engine/threads/log.ts";
+import { standaloneContext } from "../../../engine/threads/standalone-context.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { callHandleSummary } from "../runtime/phase.ts";
+import type { K6Summary } from "./summary-data.ts";
+
+export interface SummaryInput {
+  readonly plan: Plan;
+  readonly data: Partial<K6Summary>;
+  readonly guard: GuardPolicy;
+  readonly secrets: RunInputs["secrets"];
+}
+
+/** Maps each path, `stdout` and `stderr` to its content. */
+export type SummaryOutput = Readonly<Record<string, string | Uint8Array>>;
+
+/** k6 lists none of these, or not yet. A script that asks for one by name still finds it. */
+function hideUnlisted({ metrics = {} }: Partial<K6Summary>): void {
+  for (const name of ["http_req_latency", "pacing_error", ...("vus" in metrics ? [] : ["vus_max"])])
+    if (name in metrics && metrics[name]!.thresholds === undefined)
+      Object.defineProperty(metrics, name, { enumerable: false });
+}
+
+export async function job(input: SummaryInput, { files, emit }: JobHost<LogLine>): Promise<SummaryOutput> {
+  const { plan, data, secrets } = input;
+  hideUnlisted(data);
+  using log = limitedLog(secrets, emit);
+  const resources = { files, secrets, setupData: null, log, abort: () => {} };
+  const [guard, memory] = [new TargetGuard(input.guard), allocateArena(shapeOf(plan))];
+  const context = standaloneContext(plan, { run: "summary", guard, memory, resources });
+  try {
+    return await callHandleSummary(plan, context, data);
+  } catch (error) {
+    throw new Error(maskOf(Object.values(secrets))((error as Error).message), { cause: error });
+  } finally {
+    context.protocols.close();
+  }
+}

@@ -1,0 +1,75 @@
+// Gives the summary the forms that only k6's flags ask for: chosen statistics of trends, and the machine-readable format.
+
+import type { Trend } from "../../../core/summary-type.ts";
+import { duration } from "../../../summary/format.ts";
+import { trendValue } from "../../../summary/metrics.ts";
+import type { K6Check, K6Group, K6Metric, K6Summary } from "./summary-data.ts";
+
+const DEFAULT_STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)"];
+const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
+  s: ["s", 1000],
+  ms: ["ms", 1],
+  us: ["µs", 0.001],
+};
+
+/** The machine-readable format has checks in a part of their own, and lacks the metrics that k6 does not have. */
+const UNLISTED = ["checks", "http_req_latency", "pacing_error"];
+
+/** Returns what the text summary shows of a trend, or undefined if the script's options leave that to us. */
+export function trendCellsOf(
+  { summaryTrendStats, summaryTimeUnit }: Readonly<Record<string, unknown>>,
+  timeMetrics: readonly string[],
+): ((selector: string, trend: Trend) => string[]) | undefined {
+  const unit = UNITS[String(summaryTimeUnit)];
+  if (summaryTrendStats === undefined && unit === undefined) return undefined;
+  return (selector, trend) => {
+    const isTime = trendValue(selector, 0) === duration(0) || timeMetrics.includes(selector.split("{", 1)[0]!);
+    const timeText = (ms: number): string => (unit ? `${(ms / unit[1]).toFixed(2)}${unit[0]}` : duration(ms));
+    return ((summaryTrendStats ?? DEFAULT_STATISTICS) as (keyof Trend)[]).map((name) => {
+      const value = trend[name];
+      return `${name}=${name === "count" ? value : isTime ? timeText(value) : trendValue(selector, value)}`;
+    });
+  };
+}
+
+/** Returns the data of `--new-machine-readable-summary`, in version 1.0.0 of k6's schema. */
+export function machineReadable({ metrics, root_group, state }: K6Summary, script: string, version: string): object {
+  const checks = checksIn(root_group);
+  const { passes = 0, fails = 0 } = metrics["checks"]?.values ?? {};
+  const total = passes + fails;
+  const share = (name: string, count: number): object =>
+    metricOf(name, { type: "rate", contains: "default", values: { passes: count, fails: total - count } });
+  const ofChecks = [
+    metricOf("checks_total", { type: "counter", contains: "default", values: { count: total } }),
+    share("checks_failed", fails),
+    share("checks_succeeded", passes),
+  ];
+  return {
+    config: { duration: state.testRunDurationMs / 1000, execution: "local", script },
+    metadata: { generated_at: new Date().toISOString(), k6_version: version },
+    results: {
+      checks: {
+        metrics: total === 0 ? [] : ofChecks,
+        results: checks.map((check) => ({ fails: check.fails, name: check.name, passes: check.passes })),
+      },
+      metrics: Object.entries(metrics).flatMap(([name, one]) => (UNLISTED.includes(name) ? [] : metricOf(name, one))),
+    },
+    version: "1.0.0",
+  };
+}
+
+function checksIn({ checks, groups }: K6Group): K6Check[] {
+  return [...checks, ...groups.flatMap(checksIn)];
+}
+
+function metricOf(name: string, { type, contains, values }: K6Metric): object {
+  const { count, value, passes = 0, fails = 0, avg = null, max = null, med = null, min = null } = values;
+  const total = passes + fails;
+  const byType = {
+    counter: { count },
+    gauge: { max, min, value },
+    rate: { matches: passes, rate: total === 0 ? 0 : passes / total, total },
+    trend: { avg, max, med, min, p90: values["p(90)"] ?? null, p95: values["p(95)"] ?? null },
+  };
+  return { contains, name, type, values: byType[type] };
+}

@@ -1,0 +1,118 @@
+// Bundles a script and all that it imports into one module of plain JavaScript.
+
+import { basename, dirname, join, resolve, sep } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { BuildFailure, BuildOptions } from "esbuild";
+import { isOverLimit } from "../../../../common/code-limits.ts";
+import { PlacedError } from "../../../../common/diagnostic.ts";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import { build } from "../../../../common/esbuild.ts";
+import { inOrderOfImports } from "./evaluation-order.ts";
+import { Imports, type Sources } from "./imports.ts";
+import { SHARED_GLOBALS } from "./jslib.ts";
+import type { BundledModule } from "./transform.ts";
+
+const COMMON = {
+  bundle: true,
+  write: false,
+  platform: "neutral",
+  mainFields: ["browser", "module", "main"] as string[],
+  legalComments: "none",
+  logLevel: "silent",
+  // k6 does not read tsconfig.json either.
+  tsconfigRaw: {},
+} satisfies BuildOptions;
+
+/** The bundler writes these features in simpler ones, so that the rest of the compiler need not know them. */
+const LOWERED = {
+  "optional-chain": false,
+  "async-generator": false,
+  "for-await": false,
+  using: false,
+  decorators: false,
+};
+
+/** k6 takes `exports.default` of a CommonJS module as its default export, with or without this flag. */
+const DEFAULT_EXPORT_TEST = "isNodeMode || !mod || !mod.__esModule ?";
+
+/** Without these features, the fields of a class are set by statements of its constructor, which can wait. */
+const WITHOUT_FIELDS = Object.fromEntries(
+  ["field", "private-field", "static-field", "private-static-field", "static-blocks"].map((name) => [
+    `class-${name}`,
+    false,
+  ]),
+);
+
+type Bundled = BundledModule & { files: string[] };
+
+export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
+  const imports = new Imports(entry, sources);
+  try {
+    return await bundleWith(imports, entry, lowersFields);
+  } catch (error) {
+    // For `require("./" + name)` the bundler takes in every file that could be meant, and some may not be modules.
+    if (!imports.hasPatterns) throw error;
+    return bundleWith(new Imports(entry, sources, true), entry, lowersFields);
+  }
+}
+
+async function bundleWith(imports: Imports, entry: string, lowersFields: boolean): Promise<Bundled> {
+  const folder = dirname(entry);
+  const { outputFiles, metafile } = await build({
+    ...COMMON,
+    entryPoints: [entry],
+    absWorkingDir: folder,
+    outfile: join(folder, "bundle.out.js"),
+    format: "esm",
+    supported: { ...LOWERED, ...(lowersFields && WITHOUT_FIELDS), hashbang: false },
+    inject: imports.injected,
+    treeShaking: false,
+    ignoreAnnotations: true,
+    // The files of a ConfigMap are links into a hidden folder, whose name must not show in paths.
+    preserveSymlinks: true,
+    sourcemap: "external",
+    sourcesContent: false,
+    metafile: true,
+    plugins: [{ name: imports.name, setup: imports.setup }],
+  }).catch(explain);
+  const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
+  const map = JSON.parse(textOf(".map")) as { sources: string[] };
+  map.sources = map.sources.map((source) => (source.startsWith("url:") ? source.slice(4) : unescapePath(source)));
+  const shared = [...imports.libraries].sort().map(async ([key, file]) => [key, await bundleLibrary(file)] as const);
+  return {
+    code: inOrderOfImports(textOf(".js"), metafile, basename(entry))
+      .replace(/^#!/, "//")
+      .replace(DEFAULT_EXPORT_TEST, "!mod || mod.default === void 0 ?".padEnd(DEFAULT_EXPORT_TEST.length)),
+    map: JSON.stringify(map),
+    root: pathToFileURL(join(folder, sep)).href,
+    modules: [...imports.modules].sort(),
+    libraries: new Map(await Promise.all(shared)),
+    files: Object.keys(metafile.inputs)
+      .filter((input) => !/^(url|jslib):/.test(input))
+      .map((input) => resolve(folder, input))
+      .filter((file) => !imports.texts.has(file)),
+  };
+}
+
+function unescapePath(source: string): string {
+  return source.replace(/(%[\dA-F]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString());
+}
+
+async function bundleLibrary(file: string): Promise<string> {
+  const options = { entryPoints: [file], format: "iife" as const, globalName: "library", external: ["stream"] };
+  const { outputFiles } = await build({ ...COMMON, ...options, inject: [SHARED_GLOBALS], minifyWhitespace: true });
+  return `${outputFiles[0]!.text}return library;`;
+}
+
+function explain(failure: unknown): never {
+  const [first] = (failure as Partial<BuildFailure>).errors ?? [];
+  if (first === undefined) throw failure;
+  const { location, text, detail } = first;
+  if (isOverLimit(detail)) throw detail;
+  const { code, hint } =
+    detail instanceof LoadswarmError ? detail : { code: "SCRIPT_FAILED" as const, hint: "Correct the script." };
+  const reason = text.replace(/\.?$/, ".");
+  if (location === null) throw new LoadswarmError(code, reason, hint);
+  const place = { file: location.file.replace(/^url:/, ""), line: location.line, column: location.column + 1 };
+  throw new PlacedError(code, place, reason, hint);
+}

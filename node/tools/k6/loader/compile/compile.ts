@@ -1,0 +1,56 @@
+// Compiles a k6 script into the bundle that agents run.
+
+import { access, constants } from "node:fs/promises";
+import { resolve } from "node:path";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import { fileReason } from "../../../../common/file-errors.ts";
+import type { Bundle } from "../../runtime/contract.ts";
+import { bundle } from "./bundler.ts";
+import { download } from "./download.ts";
+import type { FetchUrl } from "./imports.ts";
+import { analyse, transform, type Transformed } from "./transform.ts";
+
+export interface CompileOptions {
+  /** Replaces the download of modules that are imported by URL. */
+  readonly fetchUrl?: FetchUrl | undefined;
+  /** The content of the entry script, whose file then need not exist. */
+  readonly text?: Uint8Array | undefined;
+  /** Imports by an absolute path or a `file:` URL are looked up below this folder, as in an unpacked archive. */
+  readonly root?: string | undefined;
+  /** The modules that the init code passed to `require` as computed names. Paths begin at the entry script's folder. */
+  readonly required?: readonly string[];
+}
+
+export interface CompiledScript extends Pick<Transformed, "levelTwo" | "checkExtensions"> {
+  readonly bundle: Bundle;
+  /** The absolute paths of the local files that went into the bundle. */
+  readonly files: string[];
+}
+
+/** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
+export async function compileScript(file: string, options: CompileOptions = {}): Promise<CompiledScript> {
+  if (options.text === undefined)
+    await access(file, constants.R_OK).catch((error: unknown) => {
+      const message = `The script ${file} cannot be read, because ${fileReason(error, "read")}.`;
+      throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.", error);
+    });
+  const downloads = new Map<string, ReturnType<FetchUrl>>();
+  const fetchUrl: FetchUrl = (url) => {
+    if (!downloads.has(url)) downloads.set(url, (options.fetchUrl ?? download)(url));
+    return downloads.get(url)!;
+  };
+  let bundled = await bundle(resolve(file), { ...options, fetchUrl });
+  let analysed = analyse(bundled);
+  if (analysed.analysis.hasBlockingFields) {
+    bundled = await bundle(resolve(file), { ...options, fetchUrl }, true);
+    analysed = analyse(bundled);
+  }
+  const { code, map, ...requirements } = transform(bundled, analysed);
+  const levelTwo = [...requirements.levelTwo, ...(options.required?.length ? ["require() with a computed name"] : [])];
+  return {
+    bundle: { format: 1, code, map, modules: bundled.modules },
+    files: bundled.files,
+    ...requirements,
+    levelTwo,
+  };
+}

@@ -1,0 +1,182 @@
+// Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
+
+import { readFile, stat } from "node:fs/promises";
+import { isBuiltin } from "node:module";
+import { basename, dirname, extname, isAbsolute, join, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
+import { LoadswarmError } from "../../../../common/errors.ts";
+import { fileReason } from "../../../../common/file-errors.ts";
+import { decodeText } from "../../../../common/text-encoding.ts";
+import { REQUIRED_MODULES } from "../../runtime/contract.ts";
+import { absenceOf, BUILT_IN_MODULES } from "../../runtime/modules.ts";
+import type { Download } from "./download.ts";
+import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
+
+/** More downloads let modules that import each other without end hold up the command for longer. */
+const MAX_DOWNLOADS = 500;
+
+const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
+
+/** Returns the text of the module at a URL. */
+export type FetchUrl = (url: string) => Promise<string | Download>;
+
+/** Says where the modules come from. `CompileOptions` explains the fields. */
+export interface Sources {
+  readonly fetchUrl: FetchUrl;
+  readonly text?: Uint8Array | undefined;
+  readonly root?: string | undefined;
+  readonly required?: readonly string[];
+}
+
+function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: string): OnResolveResult & OnLoadResult {
+  return { errors: [{ text, detail: new LoadswarmError(code, text, hint) }] };
+}
+
+export class Imports implements Plugin {
+  readonly name = "k6";
+  readonly modules = new Set<string>();
+  /** The files that our own libraries import. All VUs share one instance of each, by its specifier. */
+  readonly libraries = new Map<string, string>();
+  /** The content of the modules that are no files, by the path that stands for each. */
+  readonly texts = new Map<string, Uint8Array>();
+  /** These modules are evaluated before the script. */
+  readonly injected: string[] = [];
+  /** True if a file passes `require` a path of which only a part is written out. */
+  hasPatterns = false;
+  readonly #sources: Sources;
+  readonly #hidesPatterns: boolean;
+  readonly #folder: string;
+  readonly #size = new CodeSize();
+  #downloads = 0;
+
+  constructor(entry: string, sources: Sources, hidesPatterns = false) {
+    const { text, required = [] } = sources;
+    this.#sources = sources;
+    this.#folder = dirname(entry);
+    this.#hidesPatterns = hidesPatterns;
+    if (text !== undefined) this.texts.set(entry, text);
+    if (required.length === 0) return;
+    // Inside `try`, a module that does not exist is an error only if the script does not catch it.
+    const loaders = required
+      .map((name) => JSON.stringify(name))
+      .map((name) => `${name}() { try { return require(${name}); } catch (error) { throw error; } }`);
+    this.injected.push(join(dirname(entry), "(required).js"));
+    this.texts.set(this.injected[0]!, Buffer.from(`${REQUIRED_MODULES} = {${loaders.join()}};`));
+  }
+
+  readonly setup = (build: PluginBuild): void => {
+    build.onResolve({ filter: /^/ }, (args) => this.#resolve(args, build));
+    build.onLoad({ filter: /^/, namespace: "file" }, ({ path }) => this.#load(path));
+    build.onLoad({ filter: /^/, namespace: "url" }, ({ path }) => this.#download(path));
+    build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
+      contents: await readJslib(path),
+    }));
+  };
+
+  async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    const { path, kind, namespace, resolveDir } = args;
+    if (args.pluginData === this) return undefined;
+    // If a plugin gives the path, the bundler ignores the `type` in package.json. So the syntax decides, as in k6.
+    if (kind === "entry-point") return { path };
+    // The compiler refuses `import()` later, with its line.
+    if (kind === "dynamic-import") return { external: true };
+    if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
+    if (namespace === "jslib") {
+      this.libraries.set(`shared:${path}`, sharedFile(path));
+      return { path: `shared:${path}`, external: true };
+    }
+    const isRelativeUrl = namespace === "url" && /^[./]/.test(path);
+    if (isRelativeUrl || /^https?:\/\//.test(path))
+      return resolveUrl(path, isRelativeUrl ? args.pluginData : undefined);
+    const { root } = this.#sources;
+    if (namespace === "file" && (path.startsWith("file://") || (root !== undefined && isAbsolute(path)))) {
+      const file = isAbsolute(path) ? resolve(path) : fileURLToPath(path);
+      return { path: root === undefined ? file : join(root, file) };
+    }
+    if (namespace === "file" && !path.startsWith("node:")) {
+      const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
+      // A package can replace a module by nothing with its `browser` field, which only the bundler can carry out.
+      if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
+      if (path.startsWith(".") || isAbsolute(path)) return undefined;
+    }
+    // Libraries require Node's modules in branches that k6 never takes, so such a call fails only if it is made.
+    if (kind === "require-call") return { external: true };
+    if (isBuiltin(path)) {
+      return problem("PLAN_INVALID", `"${path}" is a module of Node.js`, "Scripts have k6's modules only, as in k6.");
+    }
+    const hint = "Import a module of k6, an https URL, an installed package, or a file by a path that begins with ./";
+    return problem("SCRIPT_FAILED", `the module "${path}" cannot be found`, hint);
+  }
+
+  #builtIn(path: string): OnResolveResult {
+    if (BUILT_IN_MODULES.includes(path)) {
+      this.modules.add(path);
+      return { external: true };
+    }
+    // Whether the script may import a browser or an extension depends on the scenarios that run.
+    if (absenceOf(path) !== undefined) return { external: true };
+    const hint = `A script can import ${BUILT_IN_MODULES.join(", ")}.`;
+    return problem("PLAN_INVALID", `"${path}" is not a supported module`, hint);
+  }
+
+  async #load(path: string): Promise<OnLoadResult> {
+    const [name, given] = [relative(this.#folder, path), this.texts.get(path)];
+    this.#size.add(name, given?.byteLength ?? (await stat(path).catch(() => null))?.size ?? 0);
+    const loaded = await loadFile(path, given);
+    if (typeof loaded.contents !== "string") return loaded;
+    checkNesting(name, loaded.contents);
+    if (loaded.loader === "json") return loaded;
+    const hidden = loaded.contents.replace(REQUIRE_OF_PATTERN, "require.call(null, ");
+    this.hasPatterns ||= hidden !== loaded.contents;
+    return this.#hidesPatterns ? { ...loaded, contents: hidden } : loaded;
+  }
+
+  async #download(url: string): Promise<OnLoadResult> {
+    try {
+      if (++this.#downloads > MAX_DOWNLOADS) throw new Error(`the script imports more than ${MAX_DOWNLOADS} URLs`);
+      const result = await this.#sources.fetchUrl(url);
+      const { text, url: base } = typeof result === "string" ? { text: result, url } : result;
+      this.#size.add(url, Buffer.byteLength(text));
+      checkNesting(url, text);
+      return { contents: text, loader: loaderOf(new URL(base).pathname), pluginData: base };
+    } catch (error) {
+      if (isOverLimit(error)) throw error;
+      const text = `${url} cannot be downloaded, because ${error instanceof Error ? error.message : String(error)}`;
+      return problem(
+        "SCRIPT_FAILED",
+        text,
+        "Check the URL, or save the module beside the script and import that file.",
+      );
+    }
+  }
+}
+
+/** As in k6, a file with any other extension is JavaScript. */
+function loaderOf(path: string): "js" | "ts" | "json" {
+  return /\.[cm]?ts$/i.test(path) ? "ts" : /\.json$/i.test(path) ? "json" : "js";
+}
+
+async function loadFile(path: string, given: Uint8Array | undefined): Promise<OnLoadResult> {
+  try {
+    // A character that cannot be decoded usually stands in a comment, and k6 accepts it there.
+    const contents = decodeText(given ?? (await readFile(path)), (text) => !/^(?!\s*(\/[/*]|\*)).*\ufffd/m.test(text));
+    // As in k6, a script from standard input may be TypeScript.
+    return { contents, loader: given !== undefined && extname(path) === "" ? "ts" : loaderOf(path) };
+  } catch (error) {
+    const text = `${basename(path)} cannot be read, because ${fileReason(error, "read")}`;
+    return problem("SCRIPT_FAILED", text, "Check the file.");
+  }
+}
+
+function resolveUrl(specifier: string, base: string | undefined): OnResolveResult {
+  const url = URL.parse(specifier, base);
+  if (url === null) return problem("SCRIPT_FAILED", `"${specifier}" is not a valid URL`, "Correct the import.");
+  const library = jslibAt(url.href);
+  if (library !== undefined) return { namespace: "jslib", path: library };
+  if (url.protocol === "https:" || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname)) {
+    return { namespace: "url", path: url.href };
+  }
+  return problem("SCRIPT_FAILED", `${url.href} would be downloaded without TLS`, "Use an https URL, as in k6.");
+}

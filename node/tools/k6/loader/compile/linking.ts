@@ -1,0 +1,232 @@
+// Turns the bundled module into the body of a function that each VU calls: imports, exports and global names all go
+// through the VU's `Support`, which is `$` in the code that is written here. `$g` is the VU's global object.
+
+import { posix } from "node:path";
+import type { AnyNode, Identifier } from "acorn";
+import { DIRECT_EVAL_MARK, REQUIRED_MODULES } from "../../runtime/contract.ts";
+import { STANDARD } from "../../runtime/program/realm.ts";
+import type { Refuse } from "./analysis.ts";
+import type { Edits } from "./edits.ts";
+import { type ModuleOptions, ModuleRewriter } from "./modules.ts";
+import { mayBeResponse, methodCallsOf, responsesListedBy } from "./responses.ts";
+import { dependsOnVu, isCopied, replacesStandard, sharedObjectAt } from "./shared-objects.ts";
+import { asksForGlobalObject, isCallee, isClass, isDirectEval, isGlobal, isTarget, listedBy } from "./syntax.ts";
+import { makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
+
+export interface LinkingOptions extends ModuleOptions {
+  /** The file URL of the entry script's folder, with a slash at its end. */
+  readonly root: string;
+  /** The file or URL that each top-level statement comes from. */
+  readonly files: ReadonlyMap<AnyNode, string>;
+  /** True if VUs may make code from text. Otherwise the `Function` that all of them share is enough. */
+  readonly vusMakeCode: boolean;
+  readonly refuse: Refuse;
+}
+
+const quote = JSON.stringify;
+
+/** The compiled code itself waits and calls through these prototypes. */
+const NEEDED_UNCHANGED: readonly object[] = [Function.prototype, Promise.prototype];
+
+/** The sources of downloaded and built-in libraries begin with a scheme. */
+const isLocal = (file: string): boolean => !/^\w+:/.test(file);
+
+export class LinkingRewriter {
+  readonly #edits: Edits;
+  readonly #options: LinkingOptions;
+  readonly #$: string;
+  readonly #standardNames = new Set<string>();
+  /** The standard names that a VU may replace. They are read from its global object, like all other global names. */
+  readonly #replacedNames = new Set<string>();
+  readonly #declarations = new Set<string>();
+  readonly #modules: ModuleRewriter;
+  /** These assignments need the VU's own copy of a constructor, by its name in them. */
+  readonly #ownConstructors = new Set<AnyNode>();
+  /** The code that precedes the value of each assignment to a standard prototype. */
+  readonly #guards = new Map<AnyNode, string>();
+  readonly #listed = new Set<AnyNode>();
+  readonly #usesOpen: boolean;
+  #seesGlobalObject = false;
+  #folder = ".";
+  /** The file or URL that the current top-level statement comes from. */
+  #file = "";
+
+  constructor(edits: Edits, { nodes, program }: Syntax, options: LinkingOptions) {
+    this.#edits = edits;
+    this.#options = options;
+    this.#$ = options.prefix;
+    this.#modules = new ModuleRewriter(edits, program.body, options, this.#declarations);
+    const globals = nodes.filter((node): node is Identifier => isGlobal(node));
+    this.#usesOpen = globals.some(({ name }) => name === "open");
+    for (const node of globals) if (isTarget(node)) this.#replacedNames.add(node.name);
+    if (edits.code.includes("randomSeed")) this.#replacedNames.add("Math");
+    const calls = methodCallsOf(nodes);
+    for (const node of nodes) {
+      if (node.type === "CallExpression") this.#defineStandard(node, nodes);
+      if (node.type === "CallExpression") for (const value of responsesListedBy(node)) this.#listed.add(value);
+      for (const value of listedBy(node)) if (mayBeResponse(value, calls)) this.#listed.add(value);
+      if (node.type !== "MemberExpression" || !isTarget(node)) continue;
+      if (isGlobal(node.object, "globalThis") || isGlobal(node.object, "global")) {
+        this.#replacedNames.add(nameOf(node) ?? "");
+      } else if (sharedObjectAt(node.object)) this.#changeStandard(node, nodes);
+    }
+  }
+
+  #changeStandard(target: Of<"MemberExpression">, nodes: readonly AnyNode[]): void {
+    const { object, parent } = target;
+    const text = ({ start, end }: AnyNode): string => this.#edits.code.slice(start, end);
+    if (isCopied(object)) {
+      this.#replacedNames.add(text(object));
+      this.#declarations.add(`${this.#$}.copy(${quote(text(object))});`);
+    } else if (parent.type !== "AssignmentExpression") return;
+    else if (!replacesStandard(target)) this.#checkAddition(parent.right, nodes);
+    else if (object.type === "Identifier") {
+      this.#replacedNames.add(object.name);
+      this.#ownConstructors.add(object);
+    } else {
+      // A polyfill usually tests first whether it is needed, so the assignment fails only if it is reached.
+      const isRefused = NEEDED_UNCHANGED.includes(sharedObjectAt(object)!) || dependsOnVu(parent.right, nodes);
+      const replacing = `replacing(${quote(text(object).split(/\W/)[0])}, ${quote(nameOf(target))})`;
+      this.#guards.set(parent.right, isRefused ? `refuseReplacing(${quote(text(target))})` : replacing);
+    }
+  }
+
+  #checkAddition(value: AnyNode, nodes: readonly AnyNode[]): void {
+    if (!dependsOnVu(value, nodes)) return;
+    this.#options.refuse(
+      value,
+      "code that uses k6's modules, __VU or __ITER cannot be added to a standard object, because VUs share it",
+      "Declare it as an ordinary function.",
+    );
+  }
+
+  /** Each VU defines the property again, which is possible only if it is configurable. */
+  #defineStandard({ callee, arguments: [owner, , descriptor] }: Of<"CallExpression">, nodes: readonly AnyNode[]): void {
+    if (nameOf(callee) !== "defineProperty" || !owner || !descriptor || !sharedObjectAt(owner)) return;
+    this.#checkAddition(descriptor, nodes);
+    this.#edits.wrap(descriptor, "{ ...", ", configurable: true }");
+  }
+
+  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  aroundProgram(): [string, string] {
+    const $ = this.#$;
+    // A name that reaches the scope around the bundle is slow to look up, so each is looked up once.
+    const names = [...this.#standardNames].join();
+    const globals = `const ${$}g = ${$}.globals(${this.#seesGlobalObject});`;
+    return [`return ((${names}) => (${$}, ${$}r) => {${globals}${[...this.#declarations].join("")}`, `})(${names});`];
+  }
+
+  rewrite(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (node.parent.type === "Program" && node.type !== "Program") this.#enterStatement(node);
+    if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
+    if (this.#guards.has(node)) edits.wrap(node, `(${$}.${this.#guards.get(node)}, `, ")");
+    if (this.#listed.has(node)) {
+      // Agents of earlier releases lack the method, and run all scripts correctly that list no response.
+      this.#declarations.add(`const ${$}listed = ${$}.listed ?? ((value) => value);`);
+      edits.wrap(node, `${$}listed((`, "))");
+    }
+    switch (node.type) {
+      case "Identifier":
+        return this.#identifier(node);
+      case "ImportDeclaration":
+        return this.#modules.import(node);
+      case "ExportAllDeclaration":
+        return edits.replace(node.start, node.end, "");
+      case "ExportNamedDeclaration": {
+        const text = ({ start, end }: AnyNode): string => edits.code.slice(start, end);
+        const pairs = node.specifiers.map(({ exported, local }) => `${text(exported)}: ${text(local)}`);
+        return edits.replace(node.start, node.end, `${$}.exports = {${pairs.join()}};`);
+      }
+      case "ExportDefaultDeclaration":
+        // The bundler writes this form only for an entry script in CommonJS.
+        edits.replace(node.start, node.declaration.start, "");
+        return edits.wrap(node.declaration, `${$}.exportCommonJs(`, ")");
+      case "MetaProperty": {
+        if (node.meta.name !== "import") return;
+        const file = this.#file;
+        const url = isLocal(file) ? new URL(file.replace(/[%#?]/g, encodeURIComponent), this.#options.root).href : file;
+        this.#declarations.add(`${$}.root = ${quote(this.#options.root)};`);
+        return edits.replace(node.start, node.end, `(${$}.meta(${quote(url)}))`);
+      }
+      case "ImportExpression":
+        return this.#options.refuse(node, "import() is not supported, as in k6", "Use an import statement.");
+      default:
+    }
+  }
+
+  #identifier(node: Identifier): void {
+    const { name, parent } = node;
+    const folder = isLocal(this.#file) ? posix.dirname(this.#file) : undefined;
+    const text = node.binding === null ? this.#valueOf(node) : this.#modules.valueOf(node, folder);
+    if (text === undefined || text === name) return;
+    const isShorthand = (each: AnyNode): boolean => each.type === "Property" && each.shorthand;
+    const isDefaulted = parent.type === "AssignmentPattern" && parent.left === node && isShorthand(parent.parent);
+    this.#edits.replace(node.start, node.end, isShorthand(parent) || isDefaulted ? `${name}: ${text}` : text);
+  }
+
+  #valueOf(node: Identifier): string {
+    const $ = this.#$;
+    const { name, parent } = node;
+    if (name === REQUIRED_MODULES) return `${$}.required`;
+    if (this.#ownConstructors.has(node)) return `${$}.own(${quote(name)})`;
+    const isDirect = isCallee(node) && isDirectEval(parent);
+    if ((isDirect || (this.#options.vusMakeCode && makesCode(node))) && !this.#replacedNames.has(name)) {
+      this.#seesGlobalObject = true;
+      return isDirect ? `${DIRECT_EVAL_MARK}eval` : `${$}g.${name}`;
+    }
+    if (!this.#replacedNames.has(name)) {
+      // Strict code cannot declare this name.
+      if (name === "eval") return "(0, eval)";
+      if (name === "Function" && asksForGlobalObject(parent)) {
+        this.#seesGlobalObject = true;
+        return `(function () { return () => ${$}g })`;
+      }
+      if (name in STANDARD) return (this.#standardNames.add(name), name);
+      if (name === "open" || name === "require") {
+        const value = name === "open" ? `${$}.opener()` : this.#modules.require();
+        this.#declarations.add(`const ${$}${name} = ${value};`);
+        return $ + name;
+      }
+    }
+    this.#seesGlobalObject ||= name === "globalThis" || name === "global" || name in STANDARD;
+    if (parent.type === "UnaryExpression" && parent.operator === "typeof") return `${$}g.${name}`;
+    return `(${quote(name)} in ${$}g ? ${$}g : ${$}.missing(${quote(name)})).${name}`;
+  }
+
+  #enterStatement(statement: AnyNode): void {
+    this.#file = this.#options.files.get(statement)!;
+    if (this.#usesOpen) this.#trackFolder(statement);
+  }
+
+  /** Keeps `Support.folder` at the folder of the module that a top-level statement comes from. */
+  #trackFolder(statement: AnyNode): void {
+    const folderOf = (file: string | undefined): string => (file && isLocal(file) ? posix.dirname(file) : ".");
+    const value = statement.type === "VariableDeclaration" ? statement.declarations[0]?.init : undefined;
+    if (value?.type === "CallExpression" && value.callee.type === "Identifier") {
+      // The bundler wraps a module that is loaded on demand as `__commonJS({ "file"() {} })`.
+      const [modules] = /^__(commonJS|esm)\d*$/.test(value.callee.name) ? value.arguments : [];
+      if (modules?.type === "ObjectExpression") {
+        const folder = folderOf(nameOf(modules.properties[0]!));
+        return this.#edits.wrap(value, `${this.#$}.within(${quote(folder)}, `, ")");
+      }
+    }
+    const folder = folderOf(this.#file);
+    if (folder !== this.#folder) this.#edits.insert(statement.start, `${this.#$}.folder = ${quote(folder)};`);
+    this.#folder = folder;
+  }
+
+  /** The bundler renames what clashes, but scripts use the names of classes and functions in tags and groups. */
+  #restoreName(node: Of<"ClassDeclaration" | "ClassExpression" | "FunctionDeclaration">): void {
+    const variable = node.parent.type === "VariableDeclarator" ? node.parent.id : undefined;
+    // A class that refers to itself becomes `var Page = class _Page {}`.
+    const hasInnerName = variable !== undefined && node.id?.name.startsWith("_") === true;
+    const id = hasInnerName ? variable : (node.id ?? variable);
+    if (id?.type !== "Identifier" || !(hasInnerName || /\d$/.test(id.name))) return;
+    const name = this.#edits.originOf(id.start)?.name ?? id.name;
+    if (!id.name.startsWith(name) || (name === id.name && !hasInnerName)) return;
+    const rename = (target: string): string => `${this.#$}.rename(${target}, ${quote(name)});`;
+    if (isClass(node)) this.#edits.insert(node.body.start + 1, `static {${rename("this")}}`);
+    else if (node.parent.type === "Program") this.#edits.insert(node.start, rename(id.name));
+  }
+}

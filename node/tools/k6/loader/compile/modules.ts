@@ -1,0 +1,113 @@
+// Writes the code by which a bundle gets k6's modules and the files that `require` names at run time.
+
+import type { AnyNode } from "acorn";
+import { absenceOf } from "../../runtime/modules.ts";
+import type { Analysis } from "./analysis.ts";
+import type { Edits } from "./edits.ts";
+import { isCallee, type Of } from "./syntax.ts";
+
+export interface ModuleOptions {
+  readonly prefix: string;
+  readonly modules: readonly string[];
+  /** The variable that holds each library which all VUs share, by its specifier. */
+  readonly libraries: ReadonlyMap<string, string>;
+  readonly analysis: Analysis;
+}
+
+const quote = JSON.stringify;
+
+export class ModuleRewriter {
+  readonly #edits: Edits;
+  readonly #options: ModuleOptions;
+  readonly #declarations: Set<string>;
+  /** The expression for each named import that must follow the module's changes, by the name of its variable. */
+  readonly #liveImports = new Map<string, string>();
+
+  /** The rewriter adds to `declarations` what must come before the script. */
+  constructor(edits: Edits, statements: readonly AnyNode[], options: ModuleOptions, declarations: Set<string>) {
+    this.#edits = edits;
+    this.#options = options;
+    this.#declarations = declarations;
+    for (const node of statements) {
+      if (node.type !== "ImportDeclaration" || !options.analysis.patchedModules.has(String(node.source.value)))
+        continue;
+      for (const each of node.specifiers) {
+        const name = importedName(each);
+        if (name !== undefined && name !== "default")
+          this.#liveImports.set(each.local.name, `(0, ${options.prefix}m${each.local.name}[${quote(name)}])`);
+      }
+    }
+  }
+
+  import(node: Of<"ImportDeclaration">): void {
+    const { prefix: $, libraries, analysis } = this.#options;
+    const specifier = String(node.source.value);
+    const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? `${$}.import(${quote(specifier)})`;
+    const isPatched = analysis.patchedModules.has(specifier);
+    for (const each of node.specifiers) {
+      const [name, local] = [importedName(each), each.local.name];
+      const whole = isPatched ? `${this.#patchable()}(${module})` : module;
+      this.#declarations.add(`const ${local} = ${name === undefined ? whole : `${module}[${quote(name)}]`};`);
+      if (this.#liveImports.has(local)) this.#declarations.add(`const ${$}m${local} = ${module}.default;`);
+    }
+    this.#edits.replace(node.start, node.end, "");
+  }
+
+  /** Returns the value of the global `require`. */
+  require(): string {
+    const { prefix: $, modules, analysis } = this.#options;
+    const plain = `${$}.requireOf(${quote(modules)})`;
+    if (analysis.patchedModules.size === 0) return plain;
+    return `((load) => (name) => ${this.#patchable()}(load(name)))(${plain})`;
+  }
+
+  /** Returns what replaces the read of a variable, if anything. `folder` is that of a local file which contains it. */
+  valueOf(node: Of<"Identifier">, folder: string | undefined): string | undefined {
+    const { name, parent, binding } = node;
+    const declaration = binding?.declarations[0];
+    if (declaration === undefined || declaration === node) return undefined;
+    if (declaration.parent.type === "ImportSpecifier") return this.#liveImports.get(name);
+    // The bundler gives this name to `require`, and has dealt with the calls whose argument is written out.
+    if (!/^__require\d*$/.test(name) || parent.type === "UnaryExpression") return undefined;
+    const [specifier] = isCallee(node) && "arguments" in parent ? parent.arguments : [];
+    if (specifier?.type === "Literal") {
+      const isBrowser = absenceOf(String(specifier.value)) === "browser";
+      return isBrowser ? `(() => ${this.#standIn(String(specifier.value))})` : undefined;
+    }
+    // Libraries have such calls in branches that never run, so agents without `requireIn` must still load the bundle.
+    return folder && `(${this.#options.prefix}.requireIn?.(${quote(folder)}, ${name}) ?? ${name})`;
+  }
+
+  /** Declares the function that returns the one object of a module on which all patches are made and seen. */
+  #patchable(): string {
+    const name = `${this.#options.prefix}patchable`;
+    this.#declarations.add(
+      `const ${name} = ({ default: exports }) => ` +
+        `({}).constructor.defineProperty(exports, "default", { value: exports, configurable: true });`,
+    );
+    return name;
+  }
+
+  /**
+   * Returns an object that stands for every export of a module that agents lack. A call of the browser throws, as it
+   * does in k6 without the scenario's option. That of an extension does nothing, since no scenario needs its result.
+   */
+  #standIn(specifier: string): string | undefined {
+    const absence = absenceOf(specifier);
+    if (absence === undefined) return undefined;
+    const name = `${this.#options.prefix}${absence}`;
+    const message = quote("k6/browser needs a browser, and browser tests are not supported");
+    const use = absence === "browser" ? `() => { throw new Error(${message}); }` : `() => ${name}`;
+    const get = `(_, key) => key === Symbol.toPrimitive ? () => "" : typeof key === "symbol" || key === "then" ? void 0 : ${name}`;
+    this.#declarations.add(
+      `const ${name} = new Proxy(function () {}, { get: ${get}, apply: ${use}, construct: ${use} });`,
+    );
+    return name;
+  }
+}
+
+/** Returns undefined for the import of a whole module. */
+function importedName(node: Of<"ImportDeclaration">["specifiers"][number]): string | undefined {
+  if (node.type !== "ImportSpecifier") return node.type === "ImportDefaultSpecifier" ? "default" : undefined;
+  return node.imported.type === "Identifier" ? node.imported.name : String(node.imported.value);
+}

@@ -1,0 +1,283 @@
+// Parses the bundled script, and links each node to its parent and each name to its declaration.
+
+import { type AnyNode, type Identifier, parse, type Program } from "acorn";
+import { RETURNS_THIS } from "../../runtime/program/generated-code.ts";
+
+declare module "acorn" {
+  interface Node {
+    parent: AnyNode;
+  }
+  interface Identifier {
+    /** It is null for a global name, and absent if the identifier is no variable, as a key or a label is not. */
+    binding?: Binding | null;
+  }
+}
+
+export type Of<T extends AnyNode["type"]> = Extract<AnyNode, { type: T }>;
+export type FunctionNode = Of<"FunctionDeclaration" | "FunctionExpression" | "ArrowFunctionExpression">;
+export type ClassNode = Of<"ClassDeclaration" | "ClassExpression">;
+
+export interface Binding {
+  readonly declarations: Identifier[];
+  readonly reads: Identifier[];
+  /** The values that are assigned to the variable. Null stands for one that is not written out, such as an argument. */
+  readonly values: (AnyNode | null)[];
+}
+
+export interface Syntax {
+  readonly program: Program;
+  /** Every node comes before its children. */
+  readonly nodes: readonly AnyNode[];
+}
+
+interface Scope {
+  readonly outer: Scope | undefined;
+  readonly holdsVars: boolean;
+  names?: Map<string, Binding>;
+}
+
+export function isFunction(node: AnyNode): node is FunctionNode {
+  const { type } = node;
+  return type === "ArrowFunctionExpression" || type === "FunctionExpression" || type === "FunctionDeclaration";
+}
+
+export function isClass(node: AnyNode): node is ClassNode {
+  return node.type === "ClassExpression" || node.type === "ClassDeclaration";
+}
+
+export function isGlobal(node: AnyNode, name?: string): boolean {
+  return node.type === "Identifier" && node.binding === null && (name === undefined || node.name === name);
+}
+
+/** Returns the name of the property that a node reads or defines, if the source spells it out. */
+export function nameOf(node: AnyNode): string | undefined {
+  const key = node.type === "MemberExpression" ? node.property : "key" in node ? node.key : undefined;
+  if (key?.type === "Literal") return String(key.value);
+  if (key?.type === "PrivateIdentifier") return `#${key.name}`;
+  return key?.type === "Identifier" && "computed" in node && !node.computed ? key.name : undefined;
+}
+
+export function isCallee(node: AnyNode): boolean {
+  const { parent } = node;
+  if (parent.type === "TaggedTemplateExpression") return parent.tag === node;
+  return (parent.type === "CallExpression" || parent.type === "NewExpression") && parent.callee === node;
+}
+
+/** Tells whether a variable or property is declared, assigned or deleted here. */
+export function isTarget(node: AnyNode): boolean {
+  const { parent } = node;
+  switch (parent.type) {
+    case "AssignmentExpression":
+    case "AssignmentPattern":
+    case "ForInStatement":
+    case "ForOfStatement":
+      return parent.left === node;
+    case "VariableDeclarator":
+      return parent.id === node;
+    case "Property":
+      return parent.value === node && parent.parent.type === "ObjectPattern";
+    case "UnaryExpression":
+      return parent.operator === "delete";
+    default:
+      return parent.type === "ArrayPattern" || parent.type === "RestElement" || parent.type === "UpdateExpression";
+  }
+}
+
+/** Finds the arrow after the last parameter. The bundler keeps some comments, and they may contain one too. */
+const UP_TO_ARROW = /(?:\/\/.*|\/\*[^]*?\*\/|[^])*?=>/y;
+
+export function endOfArrow(code: string, arrow: FunctionNode): number {
+  UP_TO_ARROW.lastIndex = arrow.params.at(-1)?.end ?? arrow.start;
+  UP_TO_ARROW.test(code);
+  return UP_TO_ARROW.lastIndex;
+}
+
+/** Libraries find the global object with `Function("return this")()`. */
+export function asksForGlobalObject(call: AnyNode): boolean {
+  const [text] = call.type === "CallExpression" || call.type === "NewExpression" ? call.arguments : [];
+  return text?.type === "Literal" && RETURNS_THIS.test(String(text.value));
+}
+
+/** Tells whether the node is `eval` or `Function`, and is called as it is or through a variable. */
+export function makesCode(node: AnyNode): boolean {
+  if (!isGlobal(node, "eval") && !isGlobal(node, "Function")) return false;
+  const { parent } = node;
+  const variable = parent.type === "VariableDeclarator" ? parent.id : "left" in parent ? parent.left : undefined;
+  const isStored = variable?.type === "Identifier" && parent.type !== "BinaryExpression";
+  return (isStored ? (variable.binding?.reads ?? []) : [node]).some((use) => {
+    const isApplied = use.parent.type === "MemberExpression" && /^(apply|call)$/.test(nameOf(use.parent) ?? "");
+    const callee = isApplied || use.parent.type === "SequenceExpression" ? use.parent : use;
+    return isCallee(callee) && !asksForGlobalObject(callee.parent);
+  });
+}
+
+export function isDirectEval(node: AnyNode): boolean {
+  return node.type === "CallExpression" && isGlobal(node.callee, "eval");
+}
+
+const LISTING_FUNCTIONS = /^(assign|entries|getOwnPropertyNames|hasOwn|keys|values)$/;
+
+/** Returns the values whose own properties the node copies or lists. */
+export function listedBy(node: AnyNode): AnyNode[] {
+  const hasRest = (pattern: AnyNode): boolean =>
+    pattern.type === "ObjectPattern" && pattern.properties.at(-1)?.type === "RestElement";
+  switch (node.type) {
+    case "SpreadElement":
+      return node.parent.type === "ObjectExpression" ? [node.argument] : [];
+    case "ForInStatement":
+      return [node.right];
+    case "VariableDeclarator":
+      return node.init && hasRest(node.id) ? [node.init] : [];
+    case "CallExpression": {
+      const { callee } = node;
+      const isOfObject = callee.type === "MemberExpression" && isGlobal(callee.object, "Object");
+      if (!isOfObject || !LISTING_FUNCTIONS.test(nameOf(callee) ?? "")) return [];
+      const listed = nameOf(callee) === "assign" ? node.arguments.slice(1) : node.arguments.slice(0, 1);
+      return listed.filter(({ type }) => type !== "SpreadElement");
+    }
+    default:
+      return [];
+  }
+}
+
+export function parseScript(code: string): Syntax {
+  const program = parse(code, { ecmaVersion: "latest", sourceType: "module" });
+  const linker = new Linker();
+  linker.visit(program, program, { outer: undefined, holdsVars: true });
+  linker.resolve();
+  return { program, nodes: linker.nodes };
+}
+
+class Linker {
+  readonly nodes: AnyNode[] = [];
+  readonly #uses: [Identifier, Scope][] = [];
+
+  visit(node: AnyNode, parent: AnyNode, outer: Scope): void {
+    this.nodes.push(node);
+    if (node.type === "Identifier") {
+      node.parent = parent;
+      if (node.binding === undefined && isVariable(node, parent)) this.#uses.push([node, outer]);
+      return;
+    }
+    const scope = this.#enter(node, parent, outer);
+    for (const key in node) {
+      const child = (node as unknown as Record<string, unknown>)[key];
+      if (typeof child !== "object" || child === null || key === "parent") continue;
+      if (Array.isArray(child)) {
+        for (const each of child as (AnyNode | null)[]) if (each !== null) this.visit(each, node, scope);
+      } else if ("type" in child) this.visit(child as AnyNode, node, key === "discriminant" ? outer : scope);
+    }
+    node.parent = parent;
+  }
+
+  /** Records what the node declares, and returns the scope of its children. */
+  #enter(node: AnyNode, parent: AnyNode, outer: Scope): Scope {
+    if (isFunction(node) || isClass(node)) {
+      const own: Scope = { outer, holdsVars: false };
+      if (node.id) declare(node.id, node.type.endsWith("Declaration") ? outer : own, node);
+      if (isClass(node)) return own;
+      const scope = { outer: own, holdsVars: true };
+      for (const parameter of node.params) declare(parameter, scope, null);
+      if (node.type !== "ArrowFunctionExpression") bindingIn(scope, "arguments").values.push(null);
+      return scope;
+    }
+    switch (node.type) {
+      case "VariableDeclaration": {
+        let scope = outer;
+        if (node.kind === "var") while (!scope.holdsVars) scope = scope.outer!;
+        const isLoopVariable = "left" in parent && parent.left === (node as AnyNode);
+        for (const { id, init } of node.declarations) declare(id, scope, isLoopVariable ? null : (init ?? undefined));
+        return outer;
+      }
+      case "ImportDeclaration":
+        for (const each of node.specifiers) declare(each.local, outer, each);
+        return outer;
+      case "CatchClause": {
+        const scope = { outer, holdsVars: false };
+        if (node.param) declare(node.param, scope, null);
+        return scope;
+      }
+      case "BlockStatement":
+        return isFunction(parent) ? outer : { outer, holdsVars: false };
+      case "StaticBlock":
+      case "ForStatement":
+      case "ForInStatement":
+      case "ForOfStatement":
+      case "SwitchStatement":
+        return { outer, holdsVars: node.type === "StaticBlock" };
+      default:
+        return outer;
+    }
+  }
+
+  resolve(): void {
+    for (const [node, start] of this.#uses) {
+      let binding: Binding | undefined;
+      for (let scope: Scope | undefined = start; scope && !binding; scope = scope.outer) {
+        binding = scope.names?.get(node.name);
+      }
+      node.binding = binding ?? null;
+      if (binding === undefined) continue;
+      if (isTarget(node)) binding.values.push(node.parent.type === "AssignmentExpression" ? node.parent.right : null);
+      // An assignment such as `a ||= b` also gives the old value.
+      if (!isTarget(node) || ("operator" in node.parent && node.parent.operator !== "=")) binding.reads.push(node);
+    }
+  }
+}
+
+function bindingIn(scope: Scope, name: string): Binding {
+  let binding = (scope.names ??= new Map()).get(name);
+  if (binding === undefined) scope.names.set(name, (binding = { declarations: [], reads: [], values: [] }));
+  return binding;
+}
+
+function declare(pattern: AnyNode | null, scope: Scope, value: AnyNode | null | undefined): void {
+  switch (pattern?.type) {
+    case "Identifier":
+      pattern.binding = bindingIn(scope, pattern.name);
+      pattern.binding.declarations.push(pattern);
+      if (value !== undefined) pattern.binding.values.push(value);
+      return;
+    case "ObjectPattern":
+      return pattern.properties.forEach((each) => declare(each.type === "Property" ? each.value : each, scope, null));
+    case "ArrayPattern":
+      return pattern.elements.forEach((each) => declare(each, scope, null));
+    case "AssignmentPattern":
+      return declare(pattern.left, scope, null);
+    case "RestElement":
+      return declare(pattern.argument, scope, null);
+    default:
+  }
+}
+
+function isVariable(node: Identifier, parent: AnyNode): boolean {
+  switch (parent.type) {
+    case "MemberExpression":
+      return parent.computed || parent.object === node;
+    case "Property":
+    case "PropertyDefinition":
+    case "MethodDefinition":
+      return parent.computed || parent.key !== node;
+    case "ExportSpecifier":
+    case "ImportSpecifier":
+    case "ImportAttribute":
+    case "ExportAllDeclaration":
+    case "MetaProperty":
+    case "LabeledStatement":
+    case "BreakStatement":
+    case "ContinueStatement":
+      return false;
+    default:
+      return true;
+  }
+}
+
+/** Returns the function, field, static block or program whose code contains the node. */
+export function ownerOf(node: AnyNode): { owner: AnyNode; isInParameters: boolean } {
+  for (let child = node; ; child = child.parent) {
+    const owner = child.parent;
+    if (isFunction(owner)) return { owner, isInParameters: child !== owner.body };
+    const isField = owner.type === "PropertyDefinition" && owner.value === child;
+    if (isField || owner.type === "StaticBlock" || owner.type === "Program") return { owner, isInParameters: false };
+  }
+}

@@ -1,0 +1,138 @@
+// Turns a bundled module into the code of a `Bundle`.
+
+import type { AnyNode } from "acorn";
+import { type Place, PlacedError } from "../../../../common/diagnostic.ts";
+import { type ErrorCode, LoadswarmError } from "../../../../common/errors.ts";
+import { LEVEL_TWO } from "../../runtime/contract.ts";
+import { absenceOf } from "../../runtime/modules.ts";
+import { Analysis, type Refuse } from "./analysis.ts";
+import { Edits } from "./edits.ts";
+import { LinkingRewriter } from "./linking.ts";
+import { iterationHelpers, lowerIteration, lowerParameters } from "./lowering.ts";
+import { extensionFinder, levelTwoFeatures } from "./requirements.ts";
+import { isFunction, parseScript, type Syntax } from "./syntax.ts";
+import { WaitingRewriter } from "./waiting.ts";
+
+export interface BundledModule {
+  readonly code: string;
+  readonly map: string;
+  /** The file URL of the entry script's folder, with a slash at its end. */
+  readonly root: string;
+  readonly modules: readonly string[];
+  /** The code of each library that all VUs share, by its specifier. It is a function body that returns the exports. */
+  readonly libraries: ReadonlyMap<string, string>;
+}
+
+export interface Transformed {
+  readonly code: string;
+  readonly map: string;
+  /** Names what the script needs agents of protocol level 2 for, as far as its text shows. */
+  readonly levelTwo: readonly string[];
+  /** Throws if one of the named exports, or the init code, uses an extension of k6. */
+  checkExtensions(exports: readonly string[]): void;
+}
+
+export interface Analysed {
+  readonly edits: Edits;
+  readonly syntax: Syntax;
+  readonly analysis: Analysis;
+  readonly refuse: Refuse;
+}
+
+export function analyse({ code, map }: Pick<BundledModule, "code" | "map">): Analysed {
+  const edits = new Edits(code, map);
+  const refuse: Refuse = (node, message, hint) => {
+    throw errorAt(edits.originOf(node.start), "PLAN_INVALID", `${message}.`, hint);
+  };
+  const syntax = parse(edits);
+  return { edits, syntax, analysis: new Analysis(syntax, refuse), refuse };
+}
+
+function unusedPrefix(code: string, start: string): string {
+  let prefix = start;
+  while (code.includes(prefix)) prefix += "6";
+  return prefix;
+}
+
+/** Lowered code may block in further places, so each step is analysed again. */
+function lowered(first: Analysed): Analysed {
+  let [current, hasHelpers] = [first, false];
+  for (;;) {
+    const { edits, syntax, analysis } = current;
+    const lowersIteration: boolean = analysis.generators.size > 0 && !hasHelpers;
+    if (!lowersIteration && analysis.parameters.size === 0) return current;
+    const prefix = unusedPrefix(edits.code, "$l");
+    for (const node of syntax.nodes) {
+      if (lowersIteration) lowerIteration(edits, node, prefix);
+      else if (isFunction(node) && analysis.parameters.has(node)) lowerParameters(edits, node, prefix);
+    }
+    const { code, map } = edits.apply("", true);
+    current = analyse({ code: lowersIteration ? code + iterationHelpers(prefix) : code, map });
+    hasHelpers ||= lowersIteration;
+  }
+}
+
+export function transform(bundled: BundledModule, analysed: Analysed): Transformed {
+  const { edits, syntax, analysis, refuse } = lowered(analysed);
+  const prefix = unusedPrefix(bundled.code, "$k");
+  const libraries = new Map([...bundled.libraries.keys()].map((specifier, i) => [specifier, `${prefix}l${i}`]));
+  const waiting = new WaitingRewriter(edits, analysis, prefix);
+  const files = filesOf(syntax, edits.code);
+  const levelTwo = levelTwoFeatures(syntax, (statement) => files.get(statement));
+  const vusMakeCode = levelTwo.includes(LEVEL_TWO.generatedCode);
+  const options = { ...bundled, prefix, libraries, refuse, analysis, files, vusMakeCode };
+  const linking = new LinkingRewriter(edits, syntax, options);
+  for (const node of syntax.nodes) {
+    linking.rewrite(node);
+    waiting.rewrite(node);
+  }
+
+  const [outerHead, outerTail] = linking.aroundProgram();
+  const [innerHead, innerTail] = waiting.aroundProgram(syntax.program);
+  const loads = [...libraries.values()].map((name) => `const ${name} = ${name}load();`).join("");
+  // The libraries come last, so that the lines of the source map stay as they are.
+  const loaders = [...libraries].map(([key, name]) => `\nfunction ${name}load() {${bundled.libraries.get(key)}}`);
+  const { code, map } = edits.apply(loads + outerHead + innerHead);
+  const findExtension = extensionFinder(syntax, (specifier) => absenceOf(specifier) === "extension");
+  return {
+    code: code + innerTail + outerTail + loaders.join(""),
+    map,
+    levelTwo,
+    checkExtensions(exports) {
+      const found = findExtension(exports);
+      if (found === undefined) return;
+      const hint = "Run only the scenarios that do not use it, or see whether a plan has the protocol.";
+      refuse(found.source, `${found.source.raw} is an extension of k6, and extensions are not supported`, hint);
+    },
+  };
+}
+
+/** The bundler names each file in a comment. The source map would lead further, to what that file was built from. */
+function filesOf({ program }: Syntax, code: string): Map<AnyNode, string> {
+  const files = new Map<AnyNode, string>();
+  let [file, end] = ["", 0];
+  for (const statement of program.body) {
+    file = /^\/\/ (?:url:)?(.+)\n$/m.exec(`${code.slice(end, statement.start)}\n`)?.[1] ?? file;
+    end = statement.end;
+    files.set(statement, file);
+  }
+  return files;
+}
+
+function errorAt(place: Place | undefined, code: ErrorCode, reason: string, hint: string, cause?: unknown): Error {
+  if (place !== undefined) return new PlacedError(code, place, reason, hint, cause);
+  return new LoadswarmError(code, `The script: ${reason}`, hint, cause);
+}
+
+/** The bundler lets some errors pass, such as what strict mode forbids in a CommonJS module. */
+function parse(edits: Edits): Syntax {
+  try {
+    return parseScript(edits.code);
+  } catch (error) {
+    const isSyntax = error instanceof SyntaxError && "pos" in error;
+    if (!isSyntax && !(error instanceof RangeError)) throw error;
+    const reason = isSyntax ? error.message.replace(/ \(\d+:\d+\)$/, "") : "it is nested too deeply";
+    const place = edits.originOf(isSyntax ? Number(error.pos) : -1);
+    throw errorAt(place, "SCRIPT_FAILED", `${reason}.`, "Correct the script. It runs in strict mode, as in k6.", error);
+  }
+}

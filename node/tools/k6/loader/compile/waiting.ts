@@ -1,0 +1,196 @@
+// Rewrites functions and calls so that the script waits wherever k6 would block. In the code that it writes, `$` is the
+// VU's `Support`, `$r` the register `suspension`, and `$f` the `Frame` of the running function.
+
+import type { AnyNode } from "acorn";
+import { ASYNC_MARK } from "../../runtime/contract.ts";
+import type { Analysis } from "./analysis.ts";
+import { CALLING_METHODS, PROMISE_METHODS } from "./blocking.ts";
+import type { Edits } from "./edits.ts";
+import { generatorHelpers } from "./generators.ts";
+import {
+  endOfArrow,
+  type FunctionNode,
+  isCallee,
+  isFunction,
+  isGlobal,
+  isTarget,
+  nameOf,
+  type Of,
+  ownerOf,
+} from "./syntax.ts";
+
+export class WaitingRewriter {
+  readonly #edits: Edits;
+  readonly #analysis: Analysis;
+  /** Every name that the compiler adds begins with this prefix, which the script does not contain. */
+  readonly #$: string;
+  #hasTopLevelAwait = false;
+
+  constructor(edits: Edits, analysis: Analysis, prefix: string) {
+    this.#edits = edits;
+    this.#analysis = analysis;
+    this.#$ = prefix;
+  }
+
+  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  aroundProgram(program: AnyNode): [string, string] {
+    const hasFrame = this.#hasTopLevelAwait || this.#analysis.functions.has(program);
+    const [before, after] = hasFrame ? this.#frame(this.#hasTopLevelAwait, "", "") : ["", ""];
+    return [(this.#analysis.generators.size > 0 ? generatorHelpers(this.#$) : "") + before, after];
+  }
+
+  rewrite(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (this.#analysis.calls.has(node)) this.#call(node);
+    if (isFunction(node) && this.#hasFrame(node)) this.#function(node);
+    if (isFunction(node) && this.#analysis.generators.has(node)) this.#generator(node);
+    switch (node.type) {
+      case "MemberExpression":
+        return this.#member(node);
+      case "ReturnStatement": {
+        if (!this.#hasFrame(ownerOf(node).owner)) return;
+        const value = { start: node.start + "return".length, end: node.end - ";".length };
+        return node.argument ? edits.wrap(value, ` ${$}f.ret((`, "))") : edits.insert(value.start, ` ${$}f.ret()`);
+      }
+      case "AwaitExpression":
+        this.#hasTopLevelAwait ||= ownerOf(node).owner.type === "Program";
+        return edits.wrap({ start: node.start + "await".length, end: node.end }, ` ${$}f.pause(`, ")");
+      case "ThrowStatement":
+        return edits.wrap(node.argument, ` ${$}.thrown((`, `), ${edits.lineOf(node.start)})`);
+      case "TryStatement":
+        for (const block of [node.handler?.body, node.finalizer]) {
+          if (block) edits.insert(block.start + 1, `if (${$}.turns.halted) throw ${$}.turns.halted;`);
+        }
+        return;
+      default:
+    }
+  }
+
+  #hasFrame(node: AnyNode): boolean {
+    return (isFunction(node) && node.async) || this.#analysis.functions.has(node);
+  }
+
+  #call(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (this.#analysis.calls.get(node) !== true) edits.wrap(node, `(${$}.now(`, "))");
+    else if (node.type === "YieldExpression") this.#delegation(node.argument!);
+    else if (node.type === "AssignmentExpression" || node.type === "UpdateExpression") {
+      // The value of an assignment is not what the setter returned, so only the register shows that it blocked.
+      edits.wrap(node, "([", `, ${$}r.promise && ${this.#waiting(node)}][0])`);
+    } else edits.wrap(node, `((${$}t = `, `) === ${$}r.token ? ${this.#waiting(node)} : ${$}t)`);
+    if (node.type === "NewExpression" && isGlobal(node.callee, "Promise")) {
+      edits.replace(node.start, node.callee.start, "");
+      edits.wrap(node.callee, `${$}.creator(`, ")");
+    }
+  }
+
+  /** The marker of an inner generator must reach the driver of the outer one. */
+  #delegation(operand: AnyNode): void {
+    // The bundler passes the operand through this function of its own, for the sake of async generators.
+    const callee = operand.type === "CallExpression" ? operand.callee : undefined;
+    if (callee?.type === "Identifier" && callee.name.startsWith("__yieldStar"))
+      this.#edits.replace(callee.start, callee.end, `${this.#$}undriven(${callee.name})`);
+    else this.#edits.wrap(operand, ` ${this.#$}undriven((items) => items)(`, ")");
+  }
+
+  /** Returns the expression that waits for a call which has blocked, and gives its result. */
+  #waiting(call: AnyNode): string {
+    const [$, line] = [this.#$, this.#edits.lineOf(call.start)];
+    if (this.#analysis.generators.has(ownerOf(call).owner)) return `(yield (${$}marker.line = ${line}, ${$}marker))`;
+    const result = `await ${$}f.wait(${line})`;
+    const isSuper = call.type === "CallExpression" && call.callee.type === "Super";
+    return isSuper ? `${$}f.gotSuper(${result}, this)` : `${$}f.got(${result})`;
+  }
+
+  /** Turns a generator function into an ordinary one that returns the generator, with methods that can block. */
+  #generator(node: FunctionNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    const { parent, body } = node;
+    const isMethod = parent.type === "MethodDefinition" || (parent.type === "Property" && parent.method);
+    const star = edits.code.indexOf("*", isMethod ? parent.start : node.start);
+    edits.replace(star, star + 1, " ");
+    edits.insert(edits.code.indexOf("(", node.start), `() { return ${$}driven(function* `);
+    edits.insert(body.start + 1, `let ${$}t;`);
+    edits.replace(body.end - 1, body.end, "}.apply(this, arguments)); }");
+  }
+
+  /** Replaces the standard methods that take callbacks by versions that can wait. */
+  #member(node: Of<"MemberExpression">): void {
+    const [$, edits] = [this.#$, this.#edits];
+    const name = nameOf(node);
+    if (node.object.type === "Super" || isTarget(node)) return;
+    if (!isCallee(node)) {
+      if (this.#analysis.hasEscaped && CALLING_METHODS.has(name ?? "")) edits.wrap(node, `(${$}.waiting(`, "))");
+      return;
+    }
+    const mayCallBack = this.#analysis.calls.has(node.parent) && (name === undefined || CALLING_METHODS.has(name));
+    if (node.parent.type !== "CallExpression" || !(mayCallBack || PROMISE_METHODS.has(name ?? ""))) return;
+    edits.insert(node.start, `${$}.method(`);
+    if (!node.computed) return edits.replace(node.property.start - 1, node.end, `, "${name}")`);
+    const bracket = edits.code.indexOf("[", node.object.end);
+    edits.replace(bracket, bracket + 1, ", (");
+    edits.replace(node.end - 1, node.end, "))");
+  }
+
+  #function(node: FunctionNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    const { body, parent } = node;
+    const isMethod = parent.type === "MethodDefinition" || (parent.type === "Property" && parent.method);
+    if (node.async) {
+      const keyword = edits.code.indexOf("async", isMethod ? parent.start : node.start);
+      edits.replace(keyword, keyword + "async".length, "");
+    }
+    const isConstructor = isMethod
+      ? "kind" in parent && parent.kind === "constructor"
+      : node.type !== "ArrowFunctionExpression" && !node.async;
+    const self = isConstructor ? ", new.target && (() => this)" : "";
+    const [before, after] = this.#frame(node.async, redeclaredParameters(node).join(), self);
+    if (body.type === "BlockStatement") {
+      edits.insert(body.start + 1, before + this.#renameClashes(body));
+      edits.replace(body.end - 1, body.end, `${after}}`);
+      return;
+    }
+    edits.wrap({ start: endOfArrow(edits.code, node), end: node.end }, `{${before} return ${$}f.ret(`, `)${after}}`);
+  }
+
+  /** Returns the code around a body. The shared names are parameters that the body declares again with `var`. */
+  #frame(isAsync: boolean, sharedNames: string, self: string): [string, string] {
+    const $ = this.#$;
+    const done = isAsync ? ` finally { ${$}f.done() }` : "";
+    return [
+      `const ${$}f = ${$}.${isAsync ? "asyncFrame" : "frame"}(); ` +
+        `return ${$}f.end((async (${sharedNames}) => { let ${$}t; try {`,
+      `; return ${$}f.ret() } catch (${$}e) { ${$}f.fail(${$}e) }${done} })(${sharedNames})${self})` +
+        (isAsync ? ASYNC_MARK : ""),
+    ];
+  }
+
+  /** A function's body may declare a function twice, but the `try` block that it moves into may not. */
+  #renameClashes(body: Of<"BlockStatement">): string {
+    let assignments = "";
+    for (const each of body.body) {
+      if (each.type !== "FunctionDeclaration" || each.id.binding!.declarations.length === 1) continue;
+      this.#edits.insert(each.id.start, `${this.#$}${each.start}`);
+      assignments += `var ${each.id.name} = ${this.#$}${each.start}${each.id.name};`;
+    }
+    return assignments;
+  }
+}
+
+function redeclaredParameters({ params }: FunctionNode): string[] {
+  const namesIn = (pattern: AnyNode | null): string[] => {
+    switch (pattern?.type) {
+      case "Identifier":
+        return pattern.binding!.declarations.length > 1 ? [pattern.name] : [];
+      case "ObjectPattern":
+        return pattern.properties.flatMap((each) => namesIn(each.type === "Property" ? each.value : each));
+      case "ArrayPattern":
+        return pattern.elements.flatMap(namesIn);
+      case "AssignmentPattern":
+        return namesIn(pattern.left);
+      default:
+        return pattern?.type === "RestElement" ? namesIn(pattern.argument) : [];
+    }
+  };
+  return params.flatMap(namesIn);
+}

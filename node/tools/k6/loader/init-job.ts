@@ -1,0 +1,60 @@
+// Runs a script's init code inside the sandbox that `loadScript` starts.
+
+import { hash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import type { LogLine } from "../../../engine/base/resources.ts";
+import type { JobHost } from "../../../engine/sandbox/job.ts";
+import { limitedLog } from "../../../engine/threads/log.ts";
+import { type Variables, watchedEnv } from "../../../loader/options/environment.ts";
+import type { Bundle } from "../runtime/contract.ts";
+import { type Inspection, inspectScript } from "../runtime/inspect.ts";
+
+export interface InitInput {
+  readonly bundle: Bundle;
+  /** These variables travel with the plan in any case. */
+  readonly listed: Variables;
+  readonly system: Variables;
+  /** If true, the result must be the same on every agent that publishes the script. */
+  readonly mustRepeat: boolean;
+}
+
+export interface InitOutput extends Inspection {
+  /** The further variables of the system that the init code has read. */
+  readonly read: readonly string[];
+  /** With `mustRepeat`, these options had another value when the init code ran again. */
+  readonly unsteady: readonly string[];
+}
+
+/** The second run of the init code sees a clock that is ahead by more than a year, a day, an hour and so on. */
+const CLOCK_SHIFT_MS = 34_650_061_001;
+
+export async function job(input: InitInput, host: JobHost<LogLine>): Promise<InitOutput> {
+  const { bundle, listed, system, mustRepeat } = input;
+  const restart = mustRepeat ? makeRepeatable() : null;
+  const read = new Set<string>();
+  using log = limitedLog({}, host.emit);
+  const inspection = await inspectScript(bundle, watchedEnv(listed, system, read), host.open, log);
+  await restart?.();
+  const again = mustRepeat ? await inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open) : inspection;
+  const unsteady = Object.keys(inspection.options).filter(
+    (name) => !isDeepStrictEqual(inspection.options[name], again.options[name]),
+  );
+  return { ...inspection, read: [...read], unsteady };
+}
+
+/**
+ * Makes `Math.random` give the same numbers everywhere, because scripts like to put a random id into their tags. The
+ * returned function starts those numbers again and moves the clock on, so that a second run shows what else varies.
+ */
+function makeRepeatable(): () => Promise<void> {
+  const { now } = Date;
+  let [drawn, shiftMs] = [0, 0];
+  Math.random = () => hash("sha256", String(drawn++), "buffer").readUIntBE(0, 6) / 2 ** 48;
+  Date.now = () => now() + shiftMs;
+  return async () => {
+    [drawn, shiftMs] = [0, CLOCK_SHIFT_MS];
+    // `new Date()` reads the real clock.
+    await sleep(2);
+  };
+}

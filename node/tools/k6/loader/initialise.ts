@@ -1,0 +1,48 @@
+// Compiles a script and runs its init code, again and again until the bundle has every module that the code requires.
+
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { LogLine } from "../../../engine/base/resources.ts";
+import { Job } from "../../../engine/sandbox/job.ts";
+import type { CompiledScript, compileScript } from "./compile/compile.ts";
+import type { InitInput, InitOutput } from "./init-job.ts";
+
+/** Each module with a computed name costs one more run of the init code, which takes about a second. */
+const MAX_COMPUTED_MODULES = 100;
+
+export type InitJob = Job<InitInput, InitOutput, LogLine>;
+
+export interface Steps<Result> {
+  compile(compiler: typeof compileScript): Promise<CompiledScript>;
+  /** Runs the init code in the job, and reports what it logs to `log`. */
+  run(job: InitJob, compiled: CompiledScript, log: (line: LogLine) => void): Promise<Result>;
+  log(line: LogLine): void;
+}
+
+export async function initialise<Result extends { readonly init: InitOutput }>(steps: Steps<Result>): Promise<Result> {
+  const required: string[] = [];
+  let shownLines = 0;
+  while (required.length <= MAX_COMPUTED_MODULES) {
+    // The sandbox starts while the compiler loads and works.
+    const job: InitJob = new Job(new URL("./init-job.ts", import.meta.url));
+    try {
+      const { compileScript: compile } = await import("./compile/compile.ts");
+      const compiled = await steps.compile((file, options) => compile(file, { ...options, required }));
+      let lines = 0;
+      const result = await steps.run(job, compiled, (line) => {
+        // Each run repeats what the one before it logged.
+        if (++lines <= shownLines) return;
+        shownLines = lines;
+        steps.log(line);
+      });
+      if (result.init.missing.length === 0) return result;
+      required.push(...result.init.missing);
+    } finally {
+      job.cancel();
+    }
+  }
+  throw new LoadswarmError(
+    "PLAN_INVALID",
+    `the script requires more than ${MAX_COMPUTED_MODULES} modules by computed names`,
+    "Write their names out, or read data with open().",
+  );
+}

@@ -1,0 +1,232 @@
+// Turns a k6 script into a plan: compiles it, runs its init code in a sandbox, and translates its options.
+
+import { basename, dirname, resolve } from "node:path";
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
+import {
+  picked,
+  systemVariables,
+  usesOf,
+  type Variables,
+  OF_ONE_MACHINE,
+} from "../../../loader/options/environment.ts";
+import type { Context } from "../../../loader/source.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { parsePlan } from "../../../plan/parse.ts";
+import type { ScriptFlags } from "../flags.ts";
+import type { UnpackedArchive } from "./archive.ts";
+import type { CompiledScript } from "./compile/compile.ts";
+import type { FetchUrl } from "./compile/imports.ts";
+import type { InitOutput } from "./init-job.ts";
+import { initialise } from "./initialise.ts";
+import { OpenedFiles } from "./opened-files.ts";
+import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
+import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
+import { OptionError } from "./options/values.ts";
+
+export interface LoadedScript extends LoadedPlan {
+  readonly hasHandleSummary: boolean;
+  /** The custom metrics whose values are milliseconds. */
+  readonly timeMetrics: readonly string[];
+}
+
+export interface LoadOptions {
+  /** If true, the script may open only files in its own folder. An agent sets this, because it can read its keys. */
+  readonly isConfined?: boolean;
+  /** If true, the plan must be the same every time, because other agents publish it too. The default is `isConfined`. */
+  readonly mustRepeat?: boolean;
+  readonly initTimeoutMs?: number;
+  /** The content of a script that is in no file. Its imports start at the folder of the name that it is given. */
+  readonly text?: Uint8Array;
+  readonly archive?: UnpackedArchive;
+  readonly fetchUrl?: FetchUrl;
+}
+
+/** Init code runs again for every VU, so code that takes this long could never serve a run. */
+const INIT_TIMEOUT_MS = 60_000;
+
+const UNSTEADY =
+  "depends on the time or on random bytes, so every agent would publish a run of its own and multiply the load; " +
+  "take the value from __ENV instead";
+
+const COMPUTED_NAMES =
+  "the script computes names of __ENV, and only the variables that it names, in whole or in part, or that its init " +
+  "code reads are sent to the agents; pass any others with -e NAME=VALUE";
+
+/**
+ * Reports the script's warnings and what its init code logs to the context.
+ * @throws LoadswarmError PLAN_INVALID for a refusal, SCRIPT_FAILED for an exception, SCRIPT_ABORTED for an abort
+ */
+export async function loadScript(
+  file: string,
+  flags: ScriptFlags,
+  context: Pick<Context, "env" | "warn" | "log">,
+  loadOptions: LoadOptions = {},
+): Promise<LoadedScript> {
+  const { isConfined = false, mustRepeat = isConfined, archive } = loadOptions;
+  const warnOf: Warn = (message) => context.warn({ file, message });
+  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, levelTwo, checkExtensions } =
+    await initScript(file, flags, context, loadOptions);
+  return namingScript(file, () => {
+    if (init.unsteady.length > 0 && archive === undefined)
+      throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
+    if (computesNames) warnOf(COMPUTED_NAMES);
+    const { functions, metrics, timeMetrics } = init;
+    const options = combineOptions(sources, warnOf);
+    if (mustRepeat) checkShared(file, fromSystem, warnOf);
+    const name = nameOf(archive?.entry ?? file);
+    const parts = { name, bundle, env, options, functions, metrics, opened: opened.contents, levelTwo };
+    const loaded = planOf(file, { ...parts, isK6Command: flags.k6 !== undefined }, warnOf);
+    checkExtensions([
+      ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
+      "setup",
+      "teardown",
+      "handleSummary",
+    ]);
+    return {
+      ...loaded,
+      files: archive === undefined ? [...files, ...opened.paths] : [],
+      hasHandleSummary: functions.includes("handleSummary"),
+      timeMetrics,
+    };
+  });
+}
+
+export interface InitialisedScript extends Pick<CompiledScript, "levelTwo" | "checkExtensions"> {
+  readonly init: InitOutput;
+  /** The JSON text of the compiled script. */
+  readonly bundle: string;
+  /** The paths of the modules. */
+  readonly files: readonly string[];
+  readonly opened: OpenedFiles;
+  /** The script's `__ENV`, and those of its names that come from the system. */
+  readonly env: Variables;
+  readonly fromSystem: readonly string[];
+  readonly computesNames: boolean;
+  readonly sources: OptionSources;
+}
+
+/** Compiles a script and runs its init code. @throws LoadswarmError as `loadScript` does */
+export async function initScript(
+  file: string,
+  flags: ScriptFlags,
+  context: Pick<Context, "env" | "log">,
+  { isConfined = false, mustRepeat = isConfined, initTimeoutMs = INIT_TIMEOUT_MS, archive, ...compiling }: LoadOptions,
+): Promise<InitialisedScript> {
+  const { k6 } = flags;
+  const given = givenVariables(flags.env ?? []);
+  const includesSystem = k6?.includesSystemVariables ?? true;
+  // As in k6, the variables of this machine override those in an archive.
+  const system = { ...archive?.env, ...(includesSystem ? systemVariables(context.env) : {}) };
+  const opened = new OpenedFiles(dirname(archive?.entry ?? resolve(file)), isConfined, archive?.root);
+  const all = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
+  const mayTakeAll = k6?.isLocal === true && all.length + Object.keys(given).length <= LIMITS.variables;
+  const { init, compiled, uses, listed } = await initialise({
+    compile: (compileScript) => archive?.compile(compileScript) ?? compileScript(file, compiling),
+    log: context.log,
+    async run(job, compiled, onEvent) {
+      const uses = usesOf(compiled.bundle.code);
+      const matched = all.filter(
+        (name) => (uses.isComputed && mayTakeAll) || uses.patterns.some((one) => one.test(name)),
+      );
+      const listed = { ...picked(system, [...uses.names, ...matched, ...Object.keys(archive?.env ?? {})]), ...given };
+      const init = await job
+        .run(
+          { bundle: compiled.bundle, listed, system, mustRepeat },
+          { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) },
+        )
+        .catch((error: Error) => Promise.reject(opened.refusal ?? initFailed(file, error.message)));
+      return { init, compiled, uses, listed };
+    },
+  });
+  const { bundle, files, checkExtensions } = compiled;
+  const levelTwo = [...new Set([...compiled.levelTwo, ...init.levelTwo])];
+  if (init.abortReason !== null)
+    throw new LoadswarmError("SCRIPT_ABORTED", `${file} aborted the test: ${init.abortReason}`, "");
+  const env = { ...picked(system, init.read), ...listed };
+  const fromSystem = Object.keys(env).filter((name) => !Object.hasOwn(given, name) && env[name] !== archive?.env[name]);
+  // As in k6, an archive's options replace the script's, and a K6_ variable also works if it is given with `-e`.
+  const variables = { ...context.env, ...(includesSystem ? given : {}) };
+  const sources = { exported: archive?.options ?? init.options, variables, flags: k6?.flags ?? flags, k6 };
+  const computesNames = uses.isComputed && includesSystem && !mayTakeAll;
+  return {
+    init,
+    bundle: JSON.stringify(bundle),
+    files,
+    opened,
+    env,
+    fromSystem,
+    computesNames,
+    sources,
+    levelTwo,
+    checkExtensions,
+  };
+}
+
+/** Turns an error in an option into one that names the script. */
+export function namingScript<T>(file: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof OptionError ? refused(file, [error.message]) : error;
+  }
+}
+
+/** The variables are part of the plan, and agents share a run only if they publish the same plan. */
+function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn): void {
+  const own = fromSystem.find((name) => OF_ONE_MACHINE.test(name));
+  if (own !== undefined) {
+    throw new LoadswarmError(
+      "PLAN_INVALID",
+      `${file} reads __ENV.${own}, which differs among the agents, so each would publish a run of its own and multiply the load`,
+      `Give all agents the same value with -e ${own}=VALUE or LOADSWARM_ENV. To tell VUs apart, use __VU.`,
+    );
+  }
+  if (fromSystem.length === 0) return;
+  warnOf(
+    `the script takes ${fromSystem.join(", ")} from this agent's environment; an agent that has another value ` +
+      "publishes a run of its own, which multiplies the load; pass shared values with -e or LOADSWARM_ENV",
+  );
+}
+
+function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan, "files"> {
+  const { document, blobs } = documentOf(parts, warnOf);
+  const parsed = parsePlan(JSON.stringify(document));
+  if (!parsed.ok)
+    throw refused(
+      file,
+      parsed.faults.map((fault) => inTermsOfOptions(fault, parts.options)),
+    );
+  for (const warning of parsed.warnings) warnOf(inTermsOfOptions(warning, parts.options));
+  return { plan: parsed.plan, document: parsed.document, warnings: [], blobs };
+}
+
+/** As in k6, `-e NAME` without a value sets an empty one. */
+function givenVariables(entries: readonly string[]): Variables {
+  return Object.fromEntries(
+    entries.map((entry) => {
+      const [name = "", ...value] = entry.split("=");
+      if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
+      throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, "Write -e NAME=VALUE.");
+    }),
+  );
+}
+
+function nameOf(file: string): string {
+  const name = basename(file).replace(/\.\w+$/, "");
+  return (
+    name
+      .replace(/[^\w.-]+/g, "-")
+      .replace(/^[^A-Za-z0-9]+/, "")
+      .slice(0, 60) || "script"
+  );
+}
+
+function initFailed(file: string, error: string): LoadswarmError {
+  const [message, ...stack] = error.split("\n").map((line) => line.trimEnd().replace(/^ {4}/, ""));
+  return new LoadswarmError("SCRIPT_FAILED", `the init code of ${file} failed: ${message}`, stack.join("\n"));
+}
+
+function refused(file: string, errors: readonly string[]): LoadswarmError {
+  return new LoadswarmError("PLAN_INVALID", `${file}: ${errors.join("; ")}`, "");
+}

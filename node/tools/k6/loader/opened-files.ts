@@ -1,0 +1,63 @@
+// Reads the files that a script's init code opens, on behalf of its sandbox, which cannot read any.
+
+import { readFileSync, realpathSync, statSync } from "node:fs";
+import { isAbsolute, join, relative, resolve, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { fileReason } from "../../../common/file-errors.ts";
+import { MAX_FILES_BYTES } from "../../../loader/files/blobs.ts";
+import { archivedPath } from "./archive-paths.ts";
+
+export class OpenedFiles {
+  /** The bytes by the path that the script gave. */
+  readonly contents = new Map<string, Uint8Array>();
+  readonly paths: string[] = [];
+  /** This is set if the script was refused a file that k6 would have read. */
+  refusal: LoadswarmError | null = null;
+  readonly #folder: string;
+  readonly #isConfined: boolean;
+  readonly #root: string | null;
+  #sizeBytes = 0;
+
+  /**
+   * Relative paths start at `folder`. With `isConfined`, no file outside it is read. For an unpacked archive, `folder`
+   * and all other paths are taken below `root`, and no file outside that is read.
+   */
+  constructor(folder: string, isConfined: boolean, root: string | null = null) {
+    this.#root = root;
+    this.#folder = folder;
+    this.#isConfined = isConfined && root === null;
+  }
+
+  open(given: string): Uint8Array {
+    try {
+      const named = given.startsWith("file://") ? fileURLToPath(given) : resolve(this.#folder, given);
+      const path = this.#root === null ? named : join(this.#root, archivedPath(named));
+      const bytes = this.#read(path, given);
+      this.contents.set(given, bytes);
+      this.paths.push(path);
+      return bytes;
+    } catch (error) {
+      if (error instanceof LoadswarmError) throw (this.refusal = error);
+      throw new Error(`The file ${given} cannot be opened, because ${fileReason(error, "read")}.`, { cause: error });
+    }
+  }
+
+  #read(path: string, given: string): Uint8Array {
+    const inside = this.#isConfined ? relative(realpathSync(this.#folder), realpathSync(path)) : "";
+    if (inside.split(sep)[0] === ".." || isAbsolute(inside)) {
+      const hint = "A script that an agent publishes may open only files in its own folder.";
+      throw new LoadswarmError("PLAN_UNREADABLE", `the script may not open ${given}`, hint);
+    }
+    const stats = statSync(path);
+    if (!stats.isFile() && !stats.isDirectory())
+      throw new LoadswarmError("PLAN_UNREADABLE", `${given} is a pipe or a device`, "Save its content in a file.");
+    if (this.#sizeBytes + stats.size > MAX_FILES_BYTES) {
+      const message = `with ${given}, the script opens more than ${MAX_FILES_BYTES / 2 ** 20} MiB of files`;
+      throw new LoadswarmError("PLAN_TOO_LARGE", message, "Open fewer or smaller files.");
+    }
+    const bytes = readFileSync(path);
+    this.#sizeBytes += bytes.byteLength;
+    return bytes;
+  }
+}

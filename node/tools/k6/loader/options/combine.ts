@@ -1,0 +1,141 @@
+// Combines a script's options with k6's variables and flags. A flag overrides a variable, which overrides the script,
+// which overrides k6's configuration file.
+
+import { didYouMean } from "../../../../plan/syntax/suggest.ts";
+import { type Option, OPTIONS } from "../../plan/option-table.ts";
+import { FROM_ITEMS, READERS } from "./readers.ts";
+import { anything, type Entries, objectOf, OptionError } from "./values.ts";
+
+export interface OptionSources {
+  /** The script's export `options`. */
+  readonly exported: Readonly<Entries>;
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** A flag that was not given is absent, null, false or an empty list. */
+  readonly flags: Readonly<Entries>;
+  /** Only `loadswarm k6` sets this. */
+  readonly k6?:
+    | {
+        readonly config: { readonly file: string; readonly options: Readonly<Entries> };
+        readonly features: readonly string[] | null;
+      }
+    | undefined;
+}
+
+export type Warn = (warning: string) => void;
+
+/** Is told each option with the name under which it was set, and returns false to leave it out. */
+type Filter = (name: string, source: string) => boolean;
+
+/** These are the experimental features of k6 2.2. */
+export const FEATURES: Readonly<Record<string, string>> = {
+  "native-histograms": "write trends to Prometheus as native histograms",
+  "merge-run-tags": "merge the tags of the configuration file, the script, K6_TAGS and --tag by name",
+  "freeze-env": "make __ENV read-only",
+};
+
+/** A source that sets one of these options replaces all of them. */
+const LOAD = ["duration", "iterations", "stages", "scenarios"];
+
+const readerOf = ({ type }: Option) => (type === undefined ? anything : READERS[type]);
+const readOptions = objectOf(Object.fromEntries(Object.entries(OPTIONS).map(([name, row]) => [name, readerOf(row)])));
+
+/** Returns the options that have an effect, under k6's names. @throws OptionError */
+export function combineOptions(sources: OptionSources, warn: Warn): Entries {
+  const options = merged(sources, warn, (name, source) => {
+    const { noEffect, needsK6Command } = OPTIONS[name]!;
+    const why = needsK6Command && sources.k6 === undefined ? "only `loadswarm k6 run` takes it" : noEffect;
+    if (why !== undefined) warn(`${source} has no effect: ${why}`);
+    return why === undefined;
+  });
+  if (options.paused === true) throw new OptionError(["paused"], `cannot be used, because ${OPTIONS.paused!.refused}`);
+  return options;
+}
+
+/** Returns all options that k6 knows, for a file that k6 may read. @throws OptionError */
+export function allOptions(sources: OptionSources, warn: Warn): Entries {
+  return merged(sources, warn, () => true);
+}
+
+function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, keeps: Filter): Entries {
+  const layers = [
+    k6 === undefined ? {} : fromObject(k6.config.options, `${k6.config.file}: `, warn, keeps),
+    fromObject(exported, "options.", warn, keeps),
+    fromVariables(variables, keeps),
+    fromFlags(flags),
+  ];
+  const options = layers.reduce((lower, upper) => overridden(lower, upper, warn));
+  if (k6 === undefined) return options;
+  const features = knownFeatures(k6.features ?? ((options.features ?? []) as string[]), warn);
+  if (features.length > 0) options.features = features;
+  else delete options.features;
+  if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
+  // Agents then pass on more lines. They need not know the file.
+  if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
+  // Since k6 2.1, --vus alone gives each VU an iteration.
+  const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);
+  return isAlone ? overridden(options, { iterations: options.vus }, warn) : options;
+}
+
+function overridden(lower: Entries, upper: Entries, warn: Warn): Entries {
+  const both = { ...upper, ...("dns" in upper ? { dns: { ...(lower.dns as object), ...(upper.dns as object) } } : {}) };
+  if (!LOAD.some((name) => name in upper)) return { ...lower, ...both };
+  if ("scenarios" in lower)
+    warn("options.scenarios is not used, because a flag, a K6_ variable or another source sets the load");
+  return { ...Object.fromEntries(Object.entries(lower).filter(([name]) => !LOAD.includes(name))), ...both };
+}
+
+function knownFeatures(names: readonly string[], warn: Warn): string[] {
+  return names.filter((name) => {
+    if (Object.hasOwn(FEATURES, name)) return true;
+    warn(`the feature ${name} has no effect: k6 2.2 has no such feature${didYouMean(name, Object.keys(FEATURES))}`);
+    return false;
+  });
+}
+
+/** `prefix` stands before the name of an option in messages. */
+function fromObject(written: Readonly<Entries>, prefix: string, warn: Warn, keeps: Filter): Entries {
+  let options: Entries;
+  try {
+    options = readOptions(written, ["options"]) as Entries;
+  } catch (error) {
+    if (error instanceof OptionError) error.message = error.message.replace(/^options\./, () => prefix);
+    throw error;
+  }
+  const entries = Object.entries(options).filter(([name]) => {
+    if (Object.hasOwn(OPTIONS, name)) return keeps(name, `${prefix}${name}`);
+    warn(`${prefix}${name} has no effect: k6 has no such option${didYouMean(name, Object.keys(OPTIONS))}`);
+    return false;
+  });
+  return Object.fromEntries(entries);
+}
+
+function fromVariables(variables: OptionSources["variables"], keeps: Filter): Entries {
+  const layer: Entries = {};
+  for (const [name, option] of Object.entries(OPTIONS)) {
+    const variable = `K6_${name.replace(/(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g, "_").toUpperCase()}`;
+    const value = option.hasNoVariable ? undefined : variables[variable];
+    if (value === undefined || value === "" || !keeps(name, variable)) continue;
+    layer[name] = readGiven(option, option.type && FROM_ITEMS[option.type] ? value.split(",") : value, variable);
+  }
+  return layer;
+}
+
+/** @throws OptionError */
+export function fromFlags(flags: Readonly<Entries>): Entries {
+  const layer: Entries = {};
+  for (const [name, option] of Object.entries(OPTIONS)) {
+    // The command reads these flags itself.
+    if (option.type === undefined || option.commands === "run") continue;
+    const value = option.flag === undefined ? null : (flags[option.flag] ?? null);
+    if (value === null || value === false || (Array.isArray(value) && value.length === 0)) continue;
+    layer[name] = readGiven(option, value, `--${option.flag}`);
+  }
+  return layer;
+}
+
+/** The last value of a flag that was repeated wins, unless the flag takes a list. */
+function readGiven(option: Option, value: unknown, source: string): unknown {
+  const items = [value].flat() as string[];
+  const fromItems = option.type && FROM_ITEMS[option.type];
+  return readerOf(option)(fromItems === undefined ? items.at(-1) : fromItems(items), [source]);
+}

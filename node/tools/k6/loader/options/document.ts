@@ -1,0 +1,124 @@
+// Builds the plan document of a script from its options, and words the plan's diagnostics in terms of those options.
+
+import { createHash } from "node:crypto";
+import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
+import { BY_SCENARIO_ONLY, readSelector } from "../../../../plan/syntax/thresholds.ts";
+import type { BlobRef, CustomMetricType } from "../../../../plan/types.ts";
+import type { Warn } from "./combine.ts";
+import { scenariosOf, usesShortcuts } from "./scenarios.ts";
+import { tlsOf } from "./tls.ts";
+import type { Entries } from "./values.ts";
+
+export interface ScriptParts {
+  readonly name: string;
+  /** The JSON text of the compiled script. */
+  readonly bundle: string;
+  /** The files that the init code has opened, by the path that it gave. */
+  readonly opened: ReadonlyMap<string, Uint8Array>;
+  readonly env: Readonly<Record<string, string>>;
+  /** The options after `combineOptions`. */
+  readonly options: Readonly<Entries>;
+  readonly functions: readonly string[];
+  /**
+   * Names what the script needs protocol level 2 for. No agent reads this any more, but the previous release writes it
+   * into the plan, and agents recognise their own script by the hash of its plan.
+   */
+  readonly levelTwo?: readonly string[];
+  /** Only under `loadswarm k6` do VUs ramp exactly as in k6, because agents of release 0.2.0 cannot do that. */
+  readonly isK6Command?: boolean;
+  readonly metrics: Readonly<Record<string, CustomMetricType>>;
+}
+
+export interface ScriptDocument {
+  readonly document: Entries;
+  /** The bytes of the document's files, by their SHA-256. */
+  readonly blobs: ReadonlyMap<string, Uint8Array>;
+}
+
+/** The default matches k6. */
+const PHASE_TIMEOUT = "1m";
+
+/** Entries of the document that are undefined are meant to be left out. @throws OptionError */
+export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
+  const { name, env, options, functions, metrics } = parts;
+  const files = new Map<string, BlobRef>();
+  const blobs = new Map<string, Uint8Array>();
+  const addFile = (key: string, content: string | Uint8Array): string => {
+    const bytes = typeof content === "string" ? Buffer.from(content) : content;
+    const sha256 = createHash("sha256").update(bytes).digest("hex");
+    files.set(key, { sha256, sizeBytes: bytes.byteLength });
+    blobs.set(sha256, bytes);
+    return key;
+  };
+  for (const [path, bytes] of parts.opened) addFile(path, bytes);
+  const scenarios = scenariosOf(options, functions, warn);
+  const { tls, certificatesByHost } = tlsOf(options, addFile, warn);
+  const { tlsAuth: _tlsAuth, ...visible } = options;
+  const timeoutOf = (phase: string, isSkipped: unknown): unknown =>
+    functions.includes(phase) && isSkipped !== true ? (options[`${phase}Timeout`] ?? PHASE_TIMEOUT) : undefined;
+  const thresholds = options.noThresholds === true ? undefined : thresholdsOf(options, warn);
+  const selectsByNewTags = Object.keys(thresholds ?? {}).some((each) => needsLevelTwo(each, options, scenarios));
+  const levelTwo = [
+    ...(parts.levelTwo ?? []),
+    ...(certificatesByHost ? ["several client certificates"] : []),
+    ...(selectsByNewTags ? ["a threshold that selects by a tag of a VU or of a response"] : []),
+  ];
+  const script = {
+    bundle: addFile("(compiled script)", parts.bundle),
+    env,
+    setupTimeout: timeoutOf("setup", options.noSetup),
+    teardownTimeout: timeoutOf("teardown", options.noTeardown),
+    metrics,
+    levelTwo: levelTwo.join("\n") || undefined,
+    options: { ...visible, certificatesByHost, rampsAsK6: (parts.isK6Command && hasRamp(scenarios)) || undefined },
+  };
+  const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
+  return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
+}
+
+const RESPONSE_TAGS = "status expected_response error error_code proto tls_version ocsp_status ip".split(" ");
+
+/** Agents of release 0.2.0 would record nothing for such a selector, and it would be judged without their share. */
+function needsLevelTwo(selector: string, options: Readonly<Entries>, scenarios: Entries): boolean {
+  const read = readSelector(selector, { isKnown: () => true });
+  if (!read.ok) return false;
+  const { metric, tags } = read.value;
+  const names = Object.keys(tags).filter((name) => name !== "scenario" && name !== "group");
+  if (!BY_SCENARIO_ONLY.includes(metric)) return names.includes("ocsp_status");
+  if (metric.startsWith("http_req_")) return names.some((name) => RESPONSE_TAGS.includes(name));
+  const fixed = [options, ...(Object.values(scenarios) as Entries[])].flatMap((each) => Object.keys(each.tags ?? {}));
+  return metric.startsWith("iteration") && names.some((name) => !fixed.includes(name));
+}
+
+function hasRamp(scenarios: Entries): boolean {
+  return Object.values(scenarios).some((scenario) => (scenario as Entries).executor === "ramping-vus");
+}
+
+function thresholdsOf({ thresholds = {} }: Readonly<Entries>, warn: Warn): Entries | undefined {
+  const entries = Object.entries(thresholds as Record<string, unknown[]>).filter(([selector, list]) => {
+    if (list.length === 0) warn(`the threshold on ${selector} has no effect: it has no expression`);
+    return list.length > 0;
+  });
+  return unlessEmpty(Object.fromEntries(entries));
+}
+
+function unlessEmpty(entries: Entries): Entries | undefined {
+  return Object.keys(entries).length === 0 ? undefined : entries;
+}
+
+/** These keys of the scenario that the shortcuts make have other names among the options. */
+const SHORTCUTS: Readonly<Record<string, string>> = { maxDuration: "duration", startVUs: "vus" };
+
+/** Returns a diagnostic of the document as a sentence that begins with the option that it comes from. */
+export function inTermsOfOptions({ path, message }: PlanDiagnostic, options: Readonly<Entries>): string {
+  if (usesShortcuts(options) && path.startsWith("scenarios.default")) {
+    const key = path.slice("scenarios.default.".length);
+    return `${SHORTCUTS[key] ?? (key || "the scenario")} ${message}`;
+  }
+  const named = path
+    .replace(/^script\.env\b/, "__ENV")
+    .replace(/^script\.metrics\b/, "the custom metrics")
+    .replace(/^files\b/, "the opened files")
+    .replace(/^script\.(options\.?)?|^(?=scenarios|thresholds|hosts)/, "options.");
+  return `${named || "the plan of the script"} ${message}`;
+}

@@ -1,0 +1,66 @@
+// Derives the scenarios of a script's plan from its options, with k6's shortcuts and defaults.
+
+import { didYouMean } from "../../../../plan/syntax/suggest.ts";
+import { scenarioOfShortcuts } from "../../plan/options.ts";
+import type { Warn } from "./combine.ts";
+import { inSegment } from "./segment.ts";
+import { type Entries, OptionError } from "./values.ts";
+
+/** A plan requires these values, and k6 has defaults for them. */
+const DEFAULTS: Readonly<Record<string, Entries>> = {
+  "shared-iterations": { vus: 1, iterations: 1 },
+  "per-vu-iterations": { vus: 1, iterations: 1 },
+  "constant-vus": { vus: 1 },
+};
+
+export function usesShortcuts({ scenarios = {} }: Readonly<Entries>): boolean {
+  return Object.keys(scenarios as Entries).length === 0;
+}
+
+/** `functions` are the names of the script's exported functions. @throws OptionError */
+export function scenariosOf(options: Readonly<Entries>, functions: readonly string[], warn: Warn): Entries {
+  refuseConflicts(options);
+  const given = usesShortcuts(options) ? { default: fromShortcuts(options, warn) } : (options.scenarios as Entries);
+  if (!usesShortcuts(options) && "vus" in options) warn("vus has no effect, because each scenario sets its own VUs");
+  const whole = Object.fromEntries(
+    Object.entries(given).map(([name, scenario]) => [name, planned(name, scenario as Entries, functions, warn)]),
+  );
+  return inSegment(whole, options);
+}
+
+/** @throws OptionError if the options set the load in two ways */
+export function refuseConflicts(options: Readonly<Entries>): void {
+  const isSet = (name: string): boolean =>
+    name in options && (typeof options[name] !== "object" || Object.keys(options[name] as object).length > 0);
+  const [first, ...others] = ["scenarios", "stages", "iterations", "duration"].filter(isSet);
+  if (first === undefined || first === "iterations" || others.length === 0) return;
+  throw new OptionError([first], `and ${others[0]} cannot be used together; remove one of them`);
+}
+
+function fromShortcuts({ vus = 1, ...options }: Readonly<Entries>, warn: Warn): Entries {
+  const scenario = scenarioOfShortcuts({ ...options, vus });
+  if (vus !== 1 && scenario.executor === "per-vu-iterations")
+    warn("vus has no effect without duration, iterations or stages, so one VU runs one iteration");
+  return scenario;
+}
+
+function planned(name: string, given: Entries, functions: readonly string[], warn: Warn): Entries {
+  const path = ["options", "scenarios", name];
+  const { options = {}, exec = "default", ...scenario } = given;
+  if (Object.hasOwn(options as object, "browser"))
+    throw new OptionError([...path, "options", "browser"], "cannot be used, because agents have no browser");
+  if (!functions.includes(exec as string)) {
+    if (!("exec" in given))
+      throw new OptionError(["default"], `is not an exported function, and scenario ${name} needs it`);
+    const near = didYouMean(exec as string, functions);
+    throw new OptionError([...path, "exec"], `is ${exec}, and the script exports no such function${near}`);
+  }
+  if (scenario.executor === "externally-controlled") {
+    warn(`scenario ${name} runs as constant-vus; change its VUs with \`loadswarm scale --vus N\``);
+    const { maxVUs: _maxVUs, ...rest } = scenario;
+    return { ...rest, executor: "constant-vus", exec };
+  }
+  // k6 starts no more VUs than it has allocated, unless maxVUs allows that.
+  const maxVUs = scenario.maxVUs ?? scenario.preAllocatedVUs;
+  return { ...DEFAULTS[String(scenario.executor)], ...scenario, maxVUs, exec };
+}

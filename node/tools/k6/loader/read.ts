@@ -1,0 +1,38 @@
+// Reads a k6 script or archive as a plan.
+
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { SourceValues } from "../../../loader/options/source-options.ts";
+import { type Document, overrideLoad } from "../../../loader/overrides.ts";
+import type { Reader } from "../../../loader/source.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { FOREVER_MS, isForever } from "../../../plan/syntax/forever.ts";
+import type { ScriptFlags } from "../flags.ts";
+import { loadScript } from "./load-script.ts";
+import { scriptIn } from "./script-input.ts";
+
+/** `--vus` and `--duration` have k6's meaning for a script, unless `--rate` or `--spawn-rate` asks for ours. */
+export const read: Reader = async (input, context) => {
+  const { origin } = context;
+  const options: SourceValues & ScriptFlags = context.options;
+  context.needScripts();
+  if (typeof options.target === "string") {
+    const hint = "Let the script read its host from __ENV, and set that with -e NAME=VALUE.";
+    throw new LoadswarmError("USAGE", "--target cannot be used with a script, which computes its own URLs", hint);
+  }
+  const isOurs = typeof (options.rate ?? options["spawn-rate"]) === "number";
+  // k6's options know no endless duration, so the script gets a finite one that is then replaced.
+  const isEndless = isForever(options.duration ?? 0);
+  const ofK6 = isEndless ? { ...options, duration: LIMITS.durationMs } : options;
+  using script = await scriptIn(input, options.k6?.type ?? null, origin);
+  const { file } = script;
+  const loaded = await loadScript(file, isOurs ? { ...options, vus: null, duration: null } : ofK6, context, {
+    ...script.loadOptions,
+    isConfined: origin !== "user",
+    mustRepeat: origin === "agent",
+  });
+  const document: Document = JSON.parse(loaded.document);
+  const warning =
+    isOurs || isEndless ? overrideLoad(document, loaded.plan, file, isOurs ? options : { duration: FOREVER_MS }) : null;
+  if (warning !== null) context.warn(warning);
+  return { loaded, document };
+};

@@ -1,0 +1,96 @@
+// Writes options as k6 does in `inspect`, in archives and in `exec.test.options`: with every key, and null if it is unset.
+
+import { readDuration } from "../../../plan/syntax/units.ts";
+import { OPTIONS } from "./option-table.ts";
+
+type Entries = Record<string, unknown>;
+
+const SCENARIO_KEYS = "executor startTime gracefulStop env exec tags";
+const EXECUTOR_KEYS = new Map([
+  ["shared-iterations", "vus iterations maxDuration"],
+  ["per-vu-iterations", "vus iterations maxDuration"],
+  ["constant-vus", "vus duration"],
+  ["ramping-vus", "startVUs stages gracefulRampDown"],
+  ["constant-arrival-rate", "rate timeUnit duration preAllocatedVUs maxVUs"],
+  ["ramping-arrival-rate", "startRate timeUnit stages preAllocatedVUs maxVUs"],
+  ["externally-controlled", "vus duration maxVUs"],
+]);
+
+const IS_DURATION = /^(duration|startTime|gracefulStop|gracefulRampDown|timeUnit|delayAbortEval)$|(Timeout|Duration)$/;
+
+const SYSTEM_TAGS =
+  "check error error_code expected_response group method name proto scenario service status subproto tls_version url";
+
+/** Adds the two defaults that k6 shows. */
+export function withDefaults(options: Readonly<Entries>): Entries {
+  const summaryTrendStats = ["avg", "min", "med", "max", "p(90)", "p(95)"];
+  return { summaryTrendStats, systemTags: SYSTEM_TAGS.split(" "), ...options };
+}
+
+/** Returns the one scenario that `vus`, `duration`, `iterations` and `stages` stand for. */
+export function scenarioOfShortcuts({ vus, duration, iterations, stages = [] }: Readonly<Entries>): Entries {
+  if (iterations !== undefined) return { executor: "shared-iterations", vus, iterations, maxDuration: duration };
+  if (duration !== undefined) return { executor: "constant-vus", vus, duration };
+  if ((stages as unknown[]).length > 0) return { executor: "ramping-vus", startVUs: vus, stages };
+  return { executor: "per-vu-iterations" };
+}
+
+/** Adds the defaults, and the scenario of the shortcuts if there is no other. */
+export function derivedOptions(options: Readonly<Entries>): Entries {
+  const hasScenarios = Object.keys(options.scenarios ?? {}).length > 0;
+  return {
+    ...withDefaults(options),
+    ...(hasScenarios ? {} : { scenarios: { default: scenarioOfShortcuts(options) } }),
+  };
+}
+
+export function asK6Writes(options: Readonly<Entries>): Entries {
+  const { scenarios, thresholds, systemTags, dns = {} } = options as Record<string, Entries | undefined>;
+  const keys = Object.entries(OPTIONS)
+    .filter(([key, { written }]) => written === undefined || (written === "if set" && key in options))
+    .map(([key]) => key);
+  return {
+    ...filled(keys.join(" "), options),
+    scenarios: mapped(scenarios, (scenario) => {
+      const own = EXECUTOR_KEYS.get(String((scenario as Entries).executor)) ?? "";
+      return { ...filled(`${SCENARIO_KEYS} ${own}`, scenario as Entries), ...picked(scenario as Entries, "options") };
+    }),
+    dns: filled("ttl select policy", dns),
+    thresholds: mapped(thresholds, (list) => (list as (string | Entries)[]).map(thresholdOf)),
+    systemTags: (systemTags as string[] | undefined)?.toSorted() ?? null,
+  };
+}
+
+function thresholdOf(threshold: string | Entries): unknown {
+  if (typeof threshold === "string") return threshold;
+  return threshold.abortOnFail === true
+    ? filled("threshold abortOnFail delayAbortEval", threshold)
+    : threshold.threshold;
+}
+
+function picked(entries: Entries, key: string): Entries {
+  return key in entries ? { [key]: entries[key] } : {};
+}
+
+function mapped(entries: Entries | undefined, write: (value: unknown) => unknown): Entries | null {
+  if (entries === undefined) return null;
+  return Object.fromEntries(Object.entries(entries).map(([key, value]) => [key, write(value)]));
+}
+
+function filled(keys: string, entries: Readonly<Entries>): Entries {
+  const valueOf = (key: string, value: unknown): unknown => {
+    if (key === "stages") return (value as Entries[]).map((stage) => filled("duration target", stage));
+    const read = IS_DURATION.test(key) ? readDuration(value) : null;
+    return read?.ok ? goDuration(read.value) : value;
+  };
+  const names = keys.split(" ").filter((key) => key !== "");
+  return Object.fromEntries(names.map((key) => [key, entries[key] === undefined ? null : valueOf(key, entries[key])]));
+}
+
+/** Writes a duration as Go does, such as `2m0s`. */
+export function goDuration(ms: number): string {
+  if (ms > 0 && ms < 1000) return `${ms}ms`;
+  const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000)];
+  const seconds = Number(((ms % 60_000) / 1000).toFixed(9));
+  return `${hours > 0 ? `${hours}h` : ""}${minutes > 0 ? `${minutes % 60}m` : ""}${seconds}s`;
+}

@@ -1,0 +1,155 @@
+// Loads the methods that a script's clients can call, once for all VUs of a thread. No type generates code.
+
+import { posix } from "node:path";
+import type { Root } from "protobufjs";
+import { borrowTypes } from "../../../../plan/protobuf/any.ts";
+import { decodeFileSet, rootOf } from "../../../../plan/protobuf/descriptor-set.ts";
+import {
+  commonSource,
+  parseBuiltIn,
+  parseSources,
+  type Source,
+  textSource,
+} from "../../../../plan/protobuf/sources.ts";
+import { withoutGeneratedCode } from "../../../../plan/protobuf/wire.ts";
+import { type MessageType, messageType } from "../../../../plan/schema/proto-json.ts";
+import { methodIn, methodsOf, type Rpc, rpcOf } from "../../../../plan/schema/protos.ts";
+import type { Script } from "../vu/script.ts";
+
+const HEALTH = `syntax = "proto3"; package grpc.health.v1;
+  message Request { string service = 1; }
+  message Response { int32 status = 1; }
+  service Health { rpc Check (Request) returns (Response); }`;
+const ERRORS = ["google/rpc/status.proto", "google/rpc/error_details.proto"];
+const WELL_KNOWN = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"]
+  .map((name) => `import "google/protobuf/${name}.proto";`)
+  .join("");
+
+/** The methods of one set of files, by a path such as `/shop.Orders/Get`. */
+export class Definitions {
+  readonly root: Root;
+  readonly paths: ReadonlySet<string>;
+  /** `load` returns these. All VUs share them, so they are frozen. */
+  readonly infos: readonly object[];
+  readonly #methods = new Map<string, Rpc>();
+
+  constructor(root: Root) {
+    this.root = root;
+    this.paths = new Set(methodsOf(root).map((name) => `/${name}`));
+    this.infos = Object.freeze(Array.from(this.paths, (path) => Object.freeze(infoOf(root, path))));
+  }
+
+  find(path: string): Rpc | undefined {
+    if (!this.#methods.has(path) && this.paths.has(path))
+      this.#methods.set(path, rpcOf(methodIn(this.root, path.slice(1))));
+    return this.#methods.get(path);
+  }
+}
+
+function infoOf(root: Root, path: string): object {
+  const { name, parent, requestStream, responseStream } = methodIn(root, path.slice(1));
+  return {
+    package: parent!.parent!.fullName.slice(1),
+    service: parent!.name,
+    full_method: path,
+    name,
+    is_client_stream: requestStream === true,
+    is_server_stream: responseStream === true,
+  };
+}
+
+let builtIn: Definitions | undefined;
+
+/** These are the health service and the types of error details, which need no file. */
+export function builtInDefinitions(): Definitions {
+  if (builtIn !== undefined) return builtIn;
+  const sources = [textSource("health", HEALTH), textSource("all", WELL_KNOWN), ...ERRORS.map((n) => commonSource(n)!)];
+  return (builtIn = new Definitions(withoutGeneratedCode(parseBuiltIn(sources))));
+}
+
+export function statusType(): MessageType {
+  return messageType(builtInDefinitions().root.lookupType("google.rpc.Status"));
+}
+
+export class Library {
+  readonly #script: Script;
+  readonly #loaded = new Map<string, Definitions>();
+
+  constructor(script: Script) {
+    this.#script = script;
+  }
+
+  /** As with protoc, the files and their imports are named relative to one of the import paths. */
+  load(importPaths: readonly string[], names: readonly string[]): Definitions {
+    const folders = importPaths.length === 0 ? ["."] : importPaths.map((path) => path.replace(/^file:\/\//, ""));
+    const find = (name: string): Source | null => this.#find(folders, name);
+    const missing = (what: string): Error => new Error(`${what} was not found in ${folders.join(", ")}`);
+    return this.#once(JSON.stringify([folders, names]), () => {
+      const files = names.map((name) => {
+        const source = find(name) ?? commonSource(name);
+        if (source === null) throw missing(`The file ${name}`);
+        return source;
+      });
+      return withoutGeneratedCode(
+        parseSources(files, {
+          find,
+          missing: (name, from) => missing(`${from.path} imports ${name}, which`),
+          attempt: (file, act) => attempt(file === null ? "A type is unknown" : `${file.path} is invalid`, act),
+        }),
+      );
+    });
+  }
+
+  loadProtoset(path: string): Definitions {
+    return this.#once(path, () => {
+      const bytes = this.#script.source.readFile(path);
+      return attempt(`couldn't unmarshal protoset file ${path}`, () => rootOf(decodeFileSet(bytes)));
+    });
+  }
+
+  /** Every `connect` with `reflect` asks the target, but equal answers are turned into types only once. */
+  reflected(digest: string, build: () => Root): Definitions {
+    return this.#once(`reflected ${digest}`, build);
+  }
+
+  #once(key: string, build: () => Root): Definitions {
+    let definitions = this.#loaded.get(key);
+    if (definitions !== undefined) return definitions;
+    definitions = new Definitions(build());
+    borrowTypes(definitions.root, () => [...this.#loaded.values(), builtInDefinitions()].map(({ root }) => root));
+    if (this.#loaded.size < MAX_DEFINITIONS) this.#loaded.set(key, definitions);
+    return definitions;
+  }
+
+  /** The files are read as by `open`, so the publisher sends them along with the script. */
+  #find(folders: readonly string[], name: string): Source | null {
+    for (const folder of folders) {
+      const path = posix.isAbsolute(name) ? name : posix.join(folder, name);
+      try {
+        const text = this.#script.textOf(path).replace(/^\ufeff/, "");
+        return { path, identity: path, read: () => text };
+      } catch {
+        // The next folder may have the file.
+      }
+    }
+    return null;
+  }
+}
+
+/** More sets of types than this are built anew each time, which only a target with ever new descriptors causes. */
+const MAX_DEFINITIONS = 200;
+
+function attempt<T>(what: string, act: () => T): T {
+  try {
+    return act();
+  } catch (error) {
+    throw new Error(`${what}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+const libraries = new WeakMap<Script, Library>();
+
+export function libraryOf(script: Script): Library {
+  if (!libraries.has(script)) libraries.set(script, new Library(script));
+  return libraries.get(script)!;
+}

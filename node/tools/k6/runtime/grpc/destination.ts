@@ -1,0 +1,116 @@
+// Remembers, for all VUs of a scenario, what the calls to one address have in common: its route, tags and headers.
+
+import { createPrivateKey } from "node:crypto";
+import { getCACertificates } from "node:tls";
+import type { Driver, HttpOptions } from "../../../../engine/base/driver.ts";
+import { type Network, networkOf } from "../../../../engine/base/network.ts";
+import { timeoutText } from "../../../../plan/schema/grpc-codes.ts";
+import { areEqual } from "../http/headers.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { TagSet } from "../vu/tags.ts";
+import { CallOperation, ConnectOperation } from "./operation.ts";
+import type { ConnectParams, TlsParams } from "./params.ts";
+
+/** A client has one connection for up to this many calls at once, unless the target allows fewer. */
+const HTTP: HttpOptions = { version: 2, streams: 1000, pool: "per-vu" };
+/** The cache starts afresh at this size, which only made-up addresses or certificates reach. */
+const MAX_DESTINATIONS = 1000;
+
+/** The HTTP/2 client caches the encoded headers of a method by this object, for as long as they stay the same. */
+export class Step {
+  metadata: readonly string[] = [];
+  timeoutMs: number | null | undefined;
+  headers: readonly string[] = [];
+  /** These are the JSON of the latest request message, and its bytes. */
+  text = "";
+  bytes: Buffer | null = null;
+  readonly operations = new WeakMap<TagSet, CallOperation>();
+}
+
+export class Destination {
+  readonly scope: Scope;
+  readonly origin: string;
+  readonly network: Network | undefined;
+  readonly http = HTTP;
+  readonly http2: Driver;
+  readonly connecting: ConnectOperation;
+  readonly #address: string;
+  readonly #headers: readonly string[];
+  readonly #steps = new Map<string, Step>();
+
+  constructor(scope: Scope, address: string, { plaintext, authority, tls }: ConnectParams) {
+    const { userAgent } = scope.script.options;
+    this.scope = scope;
+    this.origin = originOf(address, plaintext);
+    this.network = networkFor(scope, plaintext ? {} : tls);
+    this.http2 = scope.context.protocols.driverOf("http").clientOf(HTTP);
+    this.connecting = new ConnectOperation(scope, scope.tags.with("name", address));
+    this.#address = address;
+    this.#headers = [
+      ..."content-type application/grpc te trailers".split(" "),
+      ...(userAgent === null ? [] : ["user-agent", userAgent]),
+      ...(authority === "" ? [] : ["host", authority]),
+    ];
+  }
+
+  stepOf(path: string, metadata: readonly string[], timeoutMs: number | null): Step {
+    let step = this.#steps.get(path);
+    if (step === undefined) this.#steps.set(path, (step = new Step()));
+    if (step.timeoutMs === timeoutMs && areEqual(step.metadata, metadata)) return step;
+    const timeout = timeoutMs === null ? [] : ["grpc-timeout", timeoutText(timeoutMs)];
+    return Object.assign(step, { metadata, timeoutMs, headers: [...this.#headers, ...timeout, ...metadata] });
+  }
+
+  /** Adds k6's tags of a call. The path becomes the tag `name`, unless the script has set that. */
+  operationOf(step: Step, path: string, tags: TagSet): CallOperation {
+    let operation = step.operations.get(tags);
+    if (operation !== undefined) return operation;
+    const [, service, method] = path.split("/") as [string, string, string];
+    const named = tags.get("name") === undefined ? tags.with("name", path) : tags;
+    const all = named.withAll({
+      service,
+      method,
+      ...(tags.table.isSelectedBy("url") && { url: this.#address + path }),
+    });
+    step.operations.set(tags, (operation = new CallOperation(this.scope, all)));
+    return operation;
+  }
+}
+
+/** As in gRPC's clients, an address may begin with the name of a resolver, and its default port is 443. */
+function originOf(address: string, isPlain: boolean): string {
+  const authority = address.replace(/^(?:dns|passthrough):(?:\/\/\/)?(?!\d+$)/, "").replace(/^(?=:\d+$)/, "localhost");
+  const port = /:\d+$/.test(authority) ? "" : ":443";
+  const url = /[/?#@]/.test(authority) ? null : URL.parse(`${isPlain ? "http" : "https"}://${authority}${port}`);
+  if (url === null) throw new TypeError(`"${address}" is not a gRPC address; write it as host:port, without a scheme`);
+  return url.origin;
+}
+
+/** As in k6, `cacerts` are trusted besides the system's authorities. */
+function networkFor({ plan, script }: Scope, { cert, key, password, cacerts }: TlsParams): Network | undefined {
+  const own = {
+    ...(cacerts === undefined ? {} : { ca: [cacerts, getCACertificates()].flat().join("\n") }),
+    ...(cert && key ? { cert, key: password ? decrypted(key, password) : key } : {}),
+  };
+  const settings = Object.keys(own).length === 0 ? plan : { ...plan, tls: { ...plan.tls, ...own } };
+  return networkOf(settings, script.source.resources);
+}
+
+function decrypted(key: string, passphrase: string): string {
+  try {
+    return createPrivateKey({ key, passphrase }).export({ type: "pkcs8", format: "pem" }) as string;
+  } catch (cause) {
+    throw new Error("tls.password does not decrypt tls.key", { cause });
+  }
+}
+
+const destinations = new WeakMap<Scope, Map<string, Destination>>();
+
+export function destinationOf(scope: Scope, address: string, params: ConnectParams): Destination {
+  if (!destinations.has(scope)) destinations.set(scope, new Map());
+  const known = destinations.get(scope)!;
+  const key = JSON.stringify([address, params.plaintext, params.authority, params.tls]);
+  if (known.size >= MAX_DESTINATIONS) known.clear();
+  if (!known.has(key)) known.set(key, new Destination(scope, address, params));
+  return known.get(key)!;
+}

@@ -1,0 +1,77 @@
+// Records the gRPC calls of a script that share their tags.
+
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
+import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
+import { StepFailures } from "../../../../engine/session/failures.ts";
+import { reservedTags } from "../../../../engine/session/keys.ts";
+import { Operation, type OperationBase } from "../../../../engine/session/operation.ts";
+import { GRPC_CODES, numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { TagSet } from "../vu/tags.ts";
+
+/** A request of a script brings along the code that puts it on its client's connection. */
+export interface ScriptRequest extends PreparedRequest {
+  readonly carrier: { carry(request: PreparedRequest, sink: Sink, nowMs?: number): Call };
+}
+
+const DRIVER: Driver = {
+  send: (request, sink, nowMs) => (request as ScriptRequest).carrier.carry(request, sink, nowMs),
+  close() {},
+};
+
+/** A call that the generator itself could not make has no code, and a script sees it as UNAVAILABLE. */
+export function codeOf(exchange: Exchange): number {
+  const code = Number(exchange.header("grpc-status") ?? Number.NaN);
+  return code < GRPC_CODES.length && (code > 0 || exchange.error === null) ? code : numberOfCode("UNAVAILABLE");
+}
+
+/** A call fails unless it ends as OK, or as CANCELLED, which is how a script ends a stream by closing its client. */
+const EVALUATION = {
+  ...NO_EVALUATION,
+  isExpected: (exchange: Exchange) => codeOf(exchange) <= numberOfCode("CANCELLED"),
+};
+
+function baseOf({ context, scenario }: Scope, set: TagSet): OperationBase {
+  const name = set.tags.find((tag) => tag.name === "name") ?? { value: "", isReserved: true };
+  const { recorder } = set.table;
+  const failures = new StepFailures(recorder, scenario?.name ?? "", name.value, NO_EVALUATION, name.isReserved);
+  return { name: name.value, protocol: "grpc", driver: DRIVER, evaluation: EVALUATION, context, failures };
+}
+
+/** The tag `status` is the HTTP status that the code counts as, as in plans. `grpc_status` is k6's `status`. */
+export class CallOperation extends Operation {
+  override readonly ifUnread = "fail";
+  readonly #base: OperationBase;
+  readonly #byCode: Operation[] = [];
+
+  constructor(scope: Scope, set: TagSet) {
+    const base = baseOf(scope, set);
+    const own = set.tags.filter(({ name }) => !/^(?:protocol|(?:grpc_)?status|expected_response)$/.test(name));
+    super(base, [...own, ...reservedTags({ protocol: "grpc" })]);
+    this.#base = base;
+  }
+
+  override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
+    const code = codeOf(exchange);
+    this.#byCode[code] ??= new Operation(this.#base, [...this.tags, ...reservedTags({ grpc_status: String(code) })]);
+    return this.#byCode[code].record(request, exchange, intendedMs);
+  }
+}
+
+/** Connecting and reflection are no calls of the script, so only their bytes count. A failure is an exception. */
+export class ConnectOperation extends Operation {
+  override readonly ifUnread = "fail";
+
+  constructor(scope: Scope, set: TagSet) {
+    super(baseOf(scope, set), [...set.tags, ...reservedTags({ protocol: "grpc" })]);
+  }
+
+  override record(_request: PreparedRequest, { bytesSent, bytesReceived, error }: Exchange): boolean {
+    this.recordUnanswered(bytesSent, bytesReceived);
+    return error !== null;
+  }
+
+  override recordUnanswered(bytesSent: number, bytesReceived: number): void {
+    if (bytesSent + bytesReceived > 0) this.series.traffic(bytesSent, bytesReceived);
+  }
+}

@@ -1,0 +1,97 @@
+// Converts messages, metadata and errors between the forms of gRPC and those that k6 shows to a script.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { MessageType } from "../../../../plan/schema/proto-json.ts";
+import type { GrpcExchange } from "../../../../protocols/grpc/exchange.ts";
+import { framed } from "../../../../protocols/grpc/framing.ts";
+import { statusType } from "./definitions.ts";
+import { codeOf } from "./operation.ts";
+
+export interface GrpcError {
+  readonly code: number;
+  readonly message: string;
+  readonly details: unknown[];
+}
+
+type Metadata = Record<string, string[]>;
+type Fields = Exchange & { trailers?(): readonly string[] };
+
+const NO_BYTES = new Uint8Array(0);
+const NOT_METADATA = /^(?::|grpc-(?:status|message|encoding)$)/;
+
+/** JSON has no NaN and no infinities, which ProtoJSON writes as strings. */
+export function textOf(message: unknown): string {
+  if (typeof message !== "object" || message === null) throw new TypeError("request cannot be nil; pass an object");
+  const text = JSON.stringify(message);
+  if (!text.includes("null")) return text;
+  return JSON.stringify(message, (_, value) => (typeof value === "number" && !isFinite(value) ? String(value) : value));
+}
+
+export function bytesOf(text: string, type: MessageType): Buffer {
+  try {
+    return framed(type.encode(text));
+  } catch (cause) {
+    const flaw = (cause as Error).message.replace(/^\./, "");
+    throw new TypeError(`unable to serialise request object to protocol buffer: ${flaw}`, { cause });
+  }
+}
+
+export function errorOf(exchange: Exchange): GrpcError {
+  const sent = exchange.error === null ? exchange.header("grpc-message") : null;
+  return { code: codeOf(exchange), message: sent ?? exchange.reason(), details: detailsOf(exchange) };
+}
+
+function detailsOf(exchange: Exchange): unknown[] {
+  const encoded = exchange.header("grpc-status-details-bin");
+  if (encoded === null) return [];
+  try {
+    return (statusType().decodeValue(Buffer.from(encoded, "base64")) as GrpcError).details;
+  } catch {
+    return [];
+  }
+}
+
+/** The metadata is built when it is read, because few scripts do. */
+export class Response {
+  readonly status: number;
+  readonly message: unknown;
+  readonly error: GrpcError | null;
+  readonly #http: Fields;
+  #metadata: readonly [headers: Metadata, trailers: Metadata] | null = null;
+
+  /** As in k6, a call that failed has a message with default values. `type` is null if the message is discarded. */
+  constructor(exchange: Exchange, message: unknown, type: MessageType | null) {
+    this.status = codeOf(exchange);
+    this.message = this.status === 0 ? message : (type?.decodeValue(NO_BYTES) ?? null);
+    this.error = this.status === 0 ? null : errorOf(exchange);
+    this.#http = (exchange as GrpcExchange).http ?? exchange;
+  }
+
+  get headers(): Metadata {
+    return (this.#metadata ??= metadataOf(this.#http))[0];
+  }
+
+  get trailers(): Metadata {
+    return (this.#metadata ??= metadataOf(this.#http))[1];
+  }
+
+  toJSON(): object {
+    const { message, error, headers, trailers, status } = this;
+    return { message, error, headers, trailers, status };
+  }
+}
+
+/** A response that has its status in its headers consists of trailers only. */
+function metadataOf(http: Fields): [Metadata, Metadata] {
+  const all = http.headers?.() ?? [];
+  const trailersAt = http.header("grpc-status") === null ? all.length - (http.trailers?.().length ?? 0) : 0;
+  const [headers, trailers]: [Metadata, Metadata] = [{}, {}];
+  for (let i = 0; i < all.length; i += 2) {
+    const [name, value] = [all[i]!, all[i + 1]!];
+    if (NOT_METADATA.test(name) || name === "__proto__") continue;
+    const metadata = i < trailersAt ? headers : trailers;
+    const text = name.endsWith("-bin") ? Buffer.from(value, "base64").toString() : value;
+    metadata[name] = Object.hasOwn(metadata, name) ? [...metadata[name]!, text] : [text];
+  }
+  return [headers, trailers];
+}

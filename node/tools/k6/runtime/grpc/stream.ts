@@ -1,0 +1,146 @@
+// The class `Stream`: it queues the messages that a script writes, and calls its listeners.
+
+import type { Call, DriverSeries, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
+import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
+import { Unsent } from "../../../../engine/base/unsent-exchange.ts";
+import { numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
+import type { Rpc } from "../../../../plan/schema/protos.ts";
+import { PREFIX_BYTES, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
+import { GrpcStream, type StreamUser } from "../../../../protocols/grpc/stream.ts";
+import { resume, type Steps } from "../contract.ts";
+import type { TagSet } from "../vu/tags.ts";
+import { type Channel, ChannelCall } from "./channel.ts";
+import { OVER_SEND_LIMIT } from "./invocation.ts";
+import { codeOf } from "./operation.ts";
+import type { CallParams } from "./params.ts";
+import { bytesOf, errorOf, type GrpcError, textOf } from "./response.ts";
+
+type Listener = (value: unknown, metadata: { readonly ts: number }) => unknown;
+
+const NO_BODY = Buffer.alloc(0);
+const CLOSED: GrpcError = { code: numberOfCode("UNKNOWN"), message: "canceled by client (k6)", details: [] };
+
+export class ScriptStream extends ChannelCall implements StreamUser {
+  readonly #rpc: Rpc;
+  readonly #discards: boolean;
+  readonly #listeners = new Map<unknown, Listener[]>(["data", "error", "end", "status"].map((name) => [name, []]));
+  #queue: Buffer[] = [];
+  #taken = 0;
+  #isEnded = false;
+  #stream: GrpcStream | null = null;
+  /** This is set if the script's side has ended the stream early. */
+  #ownError: GrpcError | null = null;
+
+  /** The iteration lasts until the stream has ended. */
+  constructor(channel: Channel, path: string, rpc: Rpc, params: CallParams, tags: TagSet) {
+    super(channel);
+    const { destination, vu } = channel;
+    const step = destination.stepOf(path, params.metadata, params.timeoutMs);
+    const operation = destination.operationOf(step, path, tags.withAll(params.tags));
+    this.#rpc = rpc;
+    this.#discards = params.discardsResponse;
+    vu.loop.hold();
+    this.submit(operation, this.requestOf(path, step, null));
+  }
+
+  get series(): DriverSeries {
+    return this.sink!.series!;
+  }
+
+  on(event: unknown, listener: unknown): void {
+    if (typeof listener !== "function")
+      throw new TypeError(`handler for "${String(event)}" event isn't a callable function`);
+    const listeners = this.#listeners.get(event);
+    if (listeners !== undefined) listeners.push(listener as Listener);
+    else this.#warn(`can't register ${String(event)} event handler: a stream has the events data, error and end`);
+  }
+
+  write(message: unknown): void {
+    if (this.#isEnded || this.isStale) return;
+    if (message === undefined || message === null) return this.#warn("can't send empty message");
+    let bytes: Buffer;
+    try {
+      bytes = bytesOf(textOf(message), this.#rpc.request);
+    } catch (error) {
+      return this.#fail({ code: numberOfCode("UNKNOWN"), message: (error as Error).message, details: [] });
+    }
+    if (bytes.length - PREFIX_BYTES > this.channel.params.maxSendBytes)
+      return this.#fail({ code: numberOfCode("RESOURCE_EXHAUSTED"), message: OVER_SEND_LIMIT.reason, details: [] });
+    this.#queue.push(bytes);
+    this.#isEnded = !this.#rpc.requestStream;
+    this.#stream?.resume();
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    this.#stream?.resume();
+  }
+
+  override cancel(): void {
+    this.#fail(CLOSED);
+  }
+
+  next(): Uint8Array | "end" | "wait" {
+    if (this.#taken < this.#queue.length) return this.#queue[this.#taken++]!;
+    this.#queue = [];
+    this.#taken = 0;
+    return this.#isEnded ? "end" : "wait";
+  }
+
+  onMessage(bytes: Buffer): ErrorDetail | null {
+    let message: unknown;
+    try {
+      message = this.#discards ? {} : this.#rpc.response.decodeValue(bytes);
+    } catch {
+      return WRONG_TYPE;
+    }
+    this.#emit("data", message);
+    return null;
+  }
+
+  result(): Buffer {
+    return NO_BODY;
+  }
+
+  protected override open(request: PreparedRequest, nowMs?: number): Call {
+    if (this.#ownError !== null) return new Unsent(errorDetail("other", "not sent: the stream was cancelled"), this);
+    const { destination, params } = this.channel;
+    this.#stream = new GrpcStream(request, this, this, params.maxReceiveBytes);
+    return this.#stream.start(destination.http2, nowMs);
+  }
+
+  /** The script may be on the stack, and may not have added its listeners yet. */
+  protected override onEnd(exchange: Exchange): void {
+    const { loop } = this.channel.vu;
+    const error = this.#ownError ?? (codeOf(exchange) === 0 ? null : errorOf(exchange));
+    this.#isEnded = true;
+    loop.later(() => {
+      if (error !== null && this.#listeners.get("error")!.length === 0)
+        this.#warn(`no handlers for error registered, but an error happened: ${error.message}`);
+      if (error !== null) this.#emit("error", error);
+      this.#emit("end", {});
+      if (!this.isStale) loop.release();
+    });
+  }
+
+  #fail(error: GrpcError): void {
+    this.#isEnded = true;
+    this.#ownError ??= error;
+    this.#stream?.cancel("CANCELLED");
+  }
+
+  #emit(event: string, value: unknown): void {
+    if (this.isStale) return;
+    const ts = Math.floor(Date.now() / 1000);
+    this.channel.vu.loop.call(() => resume(callAll(this.#listeners.get(event)!, value, { ts })));
+  }
+
+  #warn(text: string): void {
+    this.channel.vu.script.logOnce("warn", text);
+  }
+}
+
+function* callAll(listeners: readonly Listener[], ...values: Parameters<Listener>): Steps {
+  for (const listener of listeners.slice()) yield listener(...values);
+  return undefined;
+}

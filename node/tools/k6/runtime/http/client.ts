@@ -1,0 +1,176 @@
+// Remembers, for all VUs of a scenario, what their requests have in common: parsed URLs, operations and encoded heads.
+
+import type { Driver, HttpOptions, PreparedRequest } from "../../../../engine/base/driver.ts";
+import { type Network, networkOf, networkWithOcspOf } from "../../../../engine/base/network.ts";
+import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
+import { MAX_CACHED_URLS } from "../vu/limits.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { TagSet } from "../vu/tags.ts";
+import type { ExpectedStatuses } from "./expected.ts";
+import { areEqual, asksForWebSocket, sendable } from "./headers.ts";
+import { ScriptOperation } from "./operation.ts";
+import { type ParsedUrl, parseUrl } from "./url.ts";
+
+/** A set of tags remembers this many operations, which only made-up methods or statuses exceed. */
+const MAX_OPERATIONS_PER_SET = 16;
+/** A full cache of URLs starts afresh after this many misses. With fewer, URLs that never repeat cost more garbage. */
+const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
+/** The encoded request is kept for each URL only if its body is at most this long. */
+const MAX_CACHED_BODY_LENGTH = 4096;
+
+/** The drivers cache the encoded head of a request by this object, for as long as its headers stay the same. */
+class Step {
+  headers: readonly string[] = [];
+  sent: readonly string[] = [];
+  needsHttp1 = false;
+  request: PreparedRequest | null = null;
+}
+
+/** A URL with what its latest request needed, which the next one most likely needs again. */
+export class Target {
+  /** This is the URL as the script wrote it. */
+  readonly text: string;
+  readonly url: ParsedUrl;
+  /** A VU asked for this target after this one. Both are in the cache, or the links would keep all URLs alive. */
+  next: Target | null = null;
+  isCached = false;
+  tags: TagSet | null = null;
+  operation: ScriptOperation | null = null;
+  /** A URL gets a step of its own with its second request, because many URLs are requested only once. */
+  step: Step | null = null;
+  isUsed = false;
+  #site: URL | null = null;
+
+  constructor(text: string) {
+    this.text = text;
+    this.url = parseUrl(text);
+  }
+
+  /** The cookie jar takes the URL in this form. */
+  get site(): URL {
+    return (this.#site ??= new URL(this.url.origin + this.url.path));
+  }
+}
+
+/** One request on the wire. A redirect or an authentication challenge leads to another. */
+export interface Hop {
+  readonly method: string;
+  readonly target: Target;
+  readonly body: string | Buffer | null;
+}
+
+export class HttpClient {
+  readonly defaultHeaders: readonly string[];
+  readonly #scope: Scope;
+  readonly #driver: Driver;
+  readonly #http: HttpOptions;
+  readonly #http1: HttpOptions;
+  readonly #network: Network | undefined;
+  readonly #targets = new Map<string, Target>();
+  #misses = 0;
+  readonly #firstUse = new Step();
+  readonly #onLeftOut = (name: string): void =>
+    this.#scope.script.logOnce("warn", `The header ${name} is not sent, here or in k6.`);
+
+  constructor(scope: Scope) {
+    const { options, source } = scope.script;
+    this.defaultHeaders = ["User-Agent", options.userAgent ?? USER_AGENT];
+    this.#scope = scope;
+    this.#driver = scope.context.protocols.driverOf("http");
+    this.#network = (readsOcsp(scope) ? networkWithOcspOf : networkOf)(scope.plan, source.resources);
+    this.#http = {
+      version: "auto",
+      addsUserAgent: false,
+      passesHeaders: true,
+      // As in k6, the requests of a batch share one HTTP/2 connection.
+      streams: 100,
+      pool: options.noVUConnectionReuse ? "per-iteration" : "per-vu",
+      close: options.noConnectionReuse ? "close" : "keep",
+    };
+    this.#http1 = { ...this.#http, version: 1.1 };
+    scope.context.protocols.driverOf("http").clientOf(this.#http);
+  }
+
+  /** Throws an InvalidRequest if the text is not a URL. `previous` is the target that the VU asked for last. */
+  targetOf(url: string, previous: Target | null = null): Target {
+    // Scripts repeat their order, and V8 compares a string that was just joined faster than it finds it in a Map.
+    const expected = previous?.next ?? null;
+    if (expected !== null && expected.text === url) return expected;
+    const target = this.#targets.get(url) ?? this.#add(url);
+    if (previous?.isCached === true) previous.next = target.isCached ? target : null;
+    return target;
+  }
+
+  #add(url: string): Target {
+    const target = new Target(url);
+    target.isCached = this.#targets.size < MAX_CACHED_URLS;
+    if (target.isCached) this.#targets.set(url, target);
+    else if (++this.#misses % MISSES_PER_REFILL === 0) {
+      for (const each of this.#targets.values()) [each.isCached, each.next] = [false, null];
+      this.#targets.clear();
+    }
+    return target;
+  }
+
+  /** The URL becomes the tag `name`, unless the script has set that. */
+  operationOf({ method, target }: Hop, tags: TagSet, expected: ExpectedStatuses | null): ScriptOperation {
+    const latest = target.operation;
+    if (target.tags === tags && latest!.method === method && latest!.expected === expected) return latest!;
+    const named = tags.get("name") === undefined ? tags.with("name", target.url.name) : tags;
+    const operations = named.operations as ScriptOperation[];
+    let operation = operations.find((each) => each.method === method && each.expected === expected);
+    if (operation === undefined) {
+      operation = new ScriptOperation(this.#scope, this.#driver, named, method, expected);
+      if (operations.length < MAX_OPERATIONS_PER_SET) operations.push(operation);
+    }
+    target.tags = tags;
+    return (target.operation = operation);
+  }
+
+  prepare(hop: Hop, headers: readonly string[], timeoutMs: number, keepBody: boolean): PreparedRequest {
+    const { method, target, body } = hop;
+    const step = target.step ?? (target.isUsed ? (target.step = new Step()) : this.#firstUse);
+    target.isUsed = true;
+    if (!areEqual(step.headers, headers)) {
+      step.headers = headers;
+      step.sent = sendable(headers, this.#onLeftOut);
+      step.needsHttp1 = asksForWebSocket(headers);
+    } else if (step !== this.#firstUse && body === null) {
+      const known = step.request;
+      const isSame = known !== null && known.method === method && known.headers === step.sent;
+      if (isSame && known.timeoutMs === timeoutMs && known.keepBody === keepBody) return known;
+    }
+    const { origin, path } = target.url;
+    const request: PreparedRequest = {
+      method,
+      origin,
+      path,
+      headers: step.sent,
+      body,
+      timeoutMs,
+      keepBody,
+      keepHeaders: true,
+      // The drivers would keep the latest body of each step, which may be large.
+      step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
+      http: step.needsHttp1 ? this.#http1 : this.#http,
+      network: this.#network,
+    };
+    if (body === null) step.request = request;
+    return request;
+  }
+}
+
+/** Other scripts are spared the larger handshakes. */
+function readsOcsp({ script, tags }: Scope): boolean {
+  const { table } = tags;
+  const isTag = table.isSelectedBy("ocsp_status") || table.recorder.sampler?.systemTags.has("ocsp_status") === true;
+  return isTag || script.mentions("ocsp");
+}
+
+const clients = new WeakMap<Scope, HttpClient>();
+
+export function clientOf(scope: Scope): HttpClient {
+  let client = clients.get(scope);
+  if (client === undefined) clients.set(scope, (client = new HttpClient(scope)));
+  return client;
+}

@@ -1,0 +1,149 @@
+// The cookie jars of scripts, the cookies of one request, and those of a response.
+
+import { CookieJar } from "../../../../protocols/http/cookies.ts";
+import { IS_TOKEN } from "../../../../protocols/http/grammar.ts";
+import type { Vu } from "../vu/vu.ts";
+
+export interface RequestCookie {
+  readonly name: string;
+  readonly value: string;
+  /** If true, the jar's cookies of this name are not sent. */
+  readonly replace: boolean;
+}
+
+const stores = new WeakMap<object, CookieJar>();
+
+/** This is `http.CookieJar`. Its store is not a property, so that a script cannot reach it. */
+export class ScriptJar {
+  constructor() {
+    stores.set(this, new CookieJar(false));
+  }
+
+  cookiesForURL(url: unknown): Record<string, string[]> {
+    const cookies = new Map<string, string[]>();
+    for (const [name, value] of pairsOf(stores.get(this)!.headerFor(urlOf(url))))
+      cookies.set(name, [...(cookies.get(name) ?? []), value]);
+    return Object.fromEntries(cookies);
+  }
+
+  set(url: unknown, name: unknown, value: unknown, options?: unknown): boolean {
+    const attributes = Object.entries(options ?? {}).map(([key, each]) => attributeOf(key.toLowerCase(), each));
+    keep(stores.get(this)!, urlOf(url), [[pairOf(String(name), String(value)), ...attributes].join("; ")]);
+    return true;
+  }
+
+  /** As in k6, this removes only the cookies that have the URL's own host and default path. */
+  clear(url: unknown): void {
+    for (const name of Object.keys(this.cookiesForURL(url))) this.delete(url, name);
+  }
+
+  delete(url: unknown, name: unknown): void {
+    if (name === undefined || name === null || name === "") throw new Error("cookie: is null");
+    keep(stores.get(this)!, urlOf(url), [`${pairOf(String(name), "")}; max-age=0`]);
+  }
+}
+
+export function jarOfVu(vu: Vu): ScriptJar {
+  vu.tagsFor("Making cookie jars");
+  const jar = new ScriptJar();
+  stores.set(jar, vu.jar());
+  return jar;
+}
+
+export function storeOf(jar: unknown): CookieJar | undefined {
+  return stores.get(jar as object);
+}
+
+/** Stores `set-cookie` values. Unlike a browser, k6 keeps a secure cookie that was set without TLS, and no nameless one. */
+export function keep(jar: CookieJar, url: URL, values: readonly string[]): void {
+  const secure = url.protocol === "https:" ? url : new URL(`https://${url.host}${url.pathname}`);
+  jar.store(
+    secure,
+    values.filter((value) => nameOf(value) !== null),
+  );
+}
+
+/** Returns the `cookie` header of a request, in which its own cookies come before those of the jar. */
+export function cookieHeaderOf(own: readonly RequestCookie[] | null, stored: string | null): string | null {
+  if (own === null) return stored;
+  const kept = pairsOf(stored).filter(([name]) => !own.some((cookie) => cookie.replace && cookie.name === name));
+  const pairs = [...own.map(({ name, value }) => pairOf(name, value)), ...kept.map((pair) => pairOf(...pair))];
+  return pairs.length === 0 ? null : pairs.join("; ");
+}
+
+export function requestCookiesOf(cookies: object): RequestCookie[] {
+  return Object.entries(cookies).flatMap(([name, cookie]: [string, unknown]) => {
+    if (cookie === null || cookie === undefined) return [];
+    if (typeof cookie !== "object" || Array.isArray(cookie)) return [{ name, value: String(cookie), replace: false }];
+    const { value = "", replace } = cookie as { value?: unknown; replace?: unknown };
+    return [{ name, value: String(value), replace: Boolean(replace) }];
+  });
+}
+
+/** Splits a `cookie` header into names and values. */
+export function pairsOf(header: string | null | undefined): [string, string][] {
+  return (header ?? "").split(";").flatMap((pair) => {
+    const name = nameOf(pair);
+    return name === null ? [] : [[name, valueOf(pair)] as [string, string]];
+  });
+}
+
+/** k6 shows this expiry for a cookie that has none. It is the overflow of Go's zero time in nanoseconds. */
+const NO_EXPIRY = -6795364578871;
+
+export function responseCookiesOf(values: readonly string[]): Record<string, object[]> {
+  const cookies = new Map<string, object[]>();
+  for (const [pair = "", ...rest] of values.map((value) => value.split(";"))) {
+    const name = nameOf(pair);
+    if (name === null) continue;
+    const attributes = new Map(rest.map((each) => [each.split("=", 1)[0]!.trim().toLowerCase(), valueOf(each)]));
+    const maxAge = /^-?\d+$/.test(attributes.get("max-age") ?? "") ? Number(attributes.get("max-age")) : null;
+    const expires = Date.parse(attributes.get("expires") ?? "");
+    const cookie = {
+      name,
+      value: valueOf(pair),
+      domain: attributes.get("domain") ?? "",
+      path: attributes.get("path") ?? "",
+      http_only: attributes.has("httponly"),
+      secure: attributes.has("secure"),
+      max_age: maxAge === null ? 0 : maxAge > 0 ? maxAge : -1,
+      expires: Number.isNaN(expires) ? NO_EXPIRY : expires,
+    };
+    // k6's types promise these two names, although k6 itself has only the other spelling.
+    Object.defineProperties(cookie, { httpOnly: { value: cookie.http_only }, maxAge: { value: cookie.max_age } });
+    cookies.set(name, [...(cookies.get(name) ?? []), cookie]);
+  }
+  return Object.fromEntries(cookies);
+}
+
+function nameOf(pair: string): string | null {
+  const name = pair.slice(0, Math.max(0, pair.indexOf("="))).trim();
+  return IS_TOKEN.test(name) ? name : null;
+}
+
+function valueOf(pair: string): string {
+  const value = pair.includes("=") ? pair.slice(pair.indexOf("=") + 1).trim() : "";
+  return /^"(.*)"$/.exec(value)?.[1] ?? value;
+}
+
+/** As in k6, characters that a cookie cannot hold are dropped, and a value with a space or a comma is quoted. */
+function pairOf(name: string, value: string): string {
+  const valid = value.replace(/[^\x20-\x7e]|[";\\]/g, "");
+  return `${name.replace(/[\r\n]/g, "-")}=${/[ ,]/.test(valid) ? `"${valid}"` : valid}`;
+}
+
+function attributeOf(key: string, value: unknown): string {
+  const text = String(value).replaceAll(";", "");
+  if (key === "expires" && text !== "" && !/^\w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d \w+$/.test(text))
+    throw new Error(`unable to parse "expires" date string "${text}": write it as "Mon, 02 Jan 2006 15:04:05 GMT"`);
+  if (key === "path" || key === "domain" || key === "expires") return `${key}=${text}`;
+  if (key === "max_age" && Math.trunc(Number(value))) return `max-age=${Math.trunc(Number(value))}`;
+  return key === "secure" && Boolean(value) ? key : "";
+}
+
+function urlOf(url: unknown): URL {
+  const parsed = URL.parse(String(url));
+  if (parsed === null)
+    throw new TypeError(`A cookie jar needs an absolute URL, but got ${JSON.stringify(String(url))}.`);
+  return parsed;
+}

@@ -1,0 +1,25 @@
+// Logs each request and response of a script whose option `httpDebug` is set, in the form that k6 gives them.
+
+import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
+import { MAX_LOG_LINE_LENGTH } from "../../../../engine/limits.ts";
+import type { Vu } from "../vu/vu.ts";
+
+export function logRequest(vu: Vu, { method, origin, path, headers, body }: PreparedRequest): void {
+  const hasHost = headers.some((name, i) => i % 2 === 0 && name.toLowerCase() === "host");
+  const host = hasHost ? [] : ["Host", new URL(origin).host];
+  log(vu, `Request:\n${method} ${path} HTTP/1.1`, [...host, ...headers], body);
+}
+
+/** A request that failed has no response. */
+export function logResponse(vu: Vu, exchange: Exchange, decodedBody: Buffer | null): void {
+  if (exchange.error !== null) return;
+  log(vu, `Response:\n${exchange.statusLine?.() ?? ""}`, exchange.headers?.() ?? [], decodedBody ?? exchange.body);
+}
+
+function log(vu: Vu, head: string, headers: readonly string[], body: unknown): void {
+  const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${headers[i + 1]}\n` : []));
+  // The log cuts a line anyway, after it has masked the secrets in it.
+  const start = Buffer.isBuffer(body) ? body.toString("utf8", 0, 8 * MAX_LOG_LINE_LENGTH) : body;
+  const shown = vu.script.options.httpDebug === "full" && typeof start === "string" ? start : "";
+  vu.log("info", `${head}\n${lines.join("")}\n${shown}`);
+}

@@ -1,0 +1,67 @@
+// Gives the failure of a request the `error` text and the `error_code` that k6 documents for it.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+
+export interface Failure {
+  readonly code: number;
+  readonly message: string;
+}
+
+export const GENERIC = 1000;
+export const INVALID_URL = 1020;
+export const DECOMPRESSION = 1701;
+const HTTP2_STREAM = 1630;
+/** k6 has a code for each of HTTP/2's error codes up to this one. */
+const LAST_HTTP2_CODE = 13;
+
+export const TIMED_OUT: Failure = { code: 1050, message: "request timeout" };
+/** k6 throws this whatever `throw` says, and records no sample of the request. */
+export const SWITCHED: Failure = { code: GENERIC, message: "unsupported response status: 101 Switching Protocols" };
+
+/** The arguments of a request are invalid. k6 gives such a request status 0 instead of throwing, unless told to throw. */
+export class InvalidRequest extends Error {
+  readonly code: number;
+
+  constructor(message: string, code = 0) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** These are matched against the `errorCode` of a failed exchange, of which Node has whole families. */
+const BY_CODE: readonly (readonly [RegExp, Failure])[] = [
+  [/^ECONNREFUSED$/, { code: 1212, message: "dial: connection refused" }],
+  [/^ETIMEDOUT$/, { code: 1211, message: "dial: i/o timeout" }],
+  [/^ECONNRESET$/, { code: 1220, message: "read: connection reset by peer" }],
+  [/^EPIPE$/, { code: 1201, message: "write: broken pipe" }],
+  [/^(ENOTFOUND|ENODATA)$/, { code: 1101, message: "lookup: no such host" }],
+  [/^BLACKLISTED_IP$/, { code: 1110, message: "ip is blacklisted" }],
+  [/^BLOCKED_HOSTNAME$/, { code: 1111, message: "hostname is blocked" }],
+  [/^UNEXPECTED_EOF$/, { code: GENERIC, message: "unexpected EOF" }],
+  [/^EOF$/, { code: GENERIC, message: "EOF" }],
+  [/^SWITCHED_PROTOCOLS$/, SWITCHED],
+  [/ALTNAME|HOSTNAME_MISMATCH/, { code: 1311, message: "x509: certificate doesn't match hostname" }],
+  [/SELF_SIGNED|^UNABLE_TO_/, { code: 1310, message: "x509: unknown authority" }],
+  [
+    /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/,
+    { code: 1301, message: "tls: first record does not look like a TLS handshake" },
+  ],
+];
+
+const BY_KIND: Readonly<Record<string, number>> = { refused: 1213, generator: 1213, dns: 1100, tls: 1300 };
+
+export function failureOf(exchange: Exchange): Failure {
+  const { error, errorCode = "", resetCode } = exchange;
+  const known = BY_CODE.find(([pattern]) => pattern.test(errorCode));
+  if (known !== undefined) return known[1];
+  const message = exchange.reason();
+  if (error === "timeout") return TIMED_OUT;
+  if (resetCode !== undefined)
+    return { code: HTTP2_STREAM + (resetCode > LAST_HTTP2_CODE ? 0 : resetCode + 1), message };
+  return { code: BY_KIND[error!] ?? GENERIC, message };
+}
+
+/** A response with an error status has the code 1000 plus that status. */
+export function errorCodeOf(status: number, failure: Failure | null): number {
+  return failure?.code ?? (status >= 400 ? GENERIC + status : 0);
+}

@@ -1,0 +1,217 @@
+// Evaluates the selector of `response.json()`, which has the path syntax of GJSON, on parsed JSON.
+
+import { truthOf } from "../../../../common/truth.ts";
+import type { PathStep } from "../../../../engine/session/json-scanner.ts";
+
+type Json = unknown;
+
+interface Step {
+  readonly text: string;
+  /** True if a `|` comes before the step, which ends the mapping over an array that a `#` has begun. */
+  readonly isPiped: boolean;
+  /** This is the member name without its escapes, or null if the step is anything other than a plain name. */
+  readonly name: string | null;
+  /** A name of digits also selects an element of an array. */
+  readonly index: number | null;
+}
+
+const MAX_CACHED_PATHS = 1000;
+const paths = new Map<string, readonly Step[]>();
+
+/** Returns undefined if the path selects nothing. */
+export function select(value: Json, path: string): Json {
+  const steps = cachedStepsOf(path);
+  return walk(value, steps, 0, steps.length);
+}
+
+/** Returns the steps of a path that has only plain names, and otherwise null. */
+export function plainStepsOf(path: string): readonly PathStep[] | null {
+  const steps = cachedStepsOf(path);
+  return steps.every(({ name }) => name !== null) ? steps : null;
+}
+
+function cachedStepsOf(path: string): readonly Step[] {
+  let steps = paths.get(path);
+  if (steps === undefined) {
+    if (paths.size >= MAX_CACHED_PATHS) paths.clear();
+    paths.set(path, (steps = stepsOf(path)));
+  }
+  return steps;
+}
+
+function stepsOf(path: string): Step[] {
+  let end = -1;
+  return split(path, ".|").map((text) => {
+    const isPiped = path[end] === "|";
+    end += text.length + 1;
+    const isPlain = !/^[#@[{!]/.test(text) && !/[*?]/.test(text.replace(/\\./gs, ""));
+    const name = isPlain ? unescaped(text) : null;
+    return { text, isPiped, name, index: /^\d+$/.test(name ?? "") ? Number(name) : null };
+  });
+}
+
+/** Splits at the separators that are neither escaped nor inside brackets or the strings within them. */
+function split(text: string, separators: string): string[] {
+  const parts: string[] = [];
+  let [start, depth, isQuoted] = [0, 0, false];
+  for (let i = 0; i < text.length; i++) {
+    const char = text[i]!;
+    // Brackets and quotes are ordinary characters in a plain name.
+    const isStructured = depth > 0 || separators !== ".|" || "#@[{!".includes(text[start]!);
+    if (char === "\\") i++;
+    else if (char === '"' && isStructured) isQuoted = !isQuoted;
+    else if (isQuoted) continue;
+    else if ("([{".includes(char) && isStructured) depth++;
+    else if (")]}".includes(char) && depth > 0) depth--;
+    else if (depth === 0 && separators.includes(char)) {
+      parts.push(text.slice(start, i));
+      start = i + 1;
+    }
+  }
+  return [...parts, text.slice(start)];
+}
+
+function walk(start: Json, steps: readonly Step[], from: number, to: number): Json {
+  let value = start;
+  for (let i = from; i < to && value !== undefined; i++) {
+    const { text, name } = steps[i]!;
+    if (name !== null) value = memberOf(value, name);
+    else if (!Array.isArray(value) || text[0] !== "#")
+      value = special(value, text, (each) => walk(each, steps, i + 1, to));
+    else {
+      const query = /^#[([](.*)[)\]](#?)$/s.exec(text);
+      if (query === null && text !== "#") return undefined;
+      const items: Json[] = query === null ? value : value.filter(matcherOf(query[1]!));
+      let end = i + 1;
+      while (end < to && !steps[end]!.isPiped) end++;
+      if (query?.[2] === "") value = items[0];
+      else if (query === null && end === i + 1) value = items.length;
+      else {
+        value = items.map((item) => walk(item, steps, i + 1, end)).filter((item) => item !== undefined);
+        i = end - 1;
+      }
+    }
+  }
+  return value;
+}
+
+function memberOf(value: Json, name: string): Json {
+  if (Array.isArray(value)) return /^\d+$/.test(name) ? value[Number(name)] : undefined;
+  return isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+/** Evaluates a modifier, a literal, a list of paths or a name with wildcards. `rest` evaluates the following steps. */
+function special(value: Json, text: string, rest: (value: Json) => Json): Json {
+  const [, modifier = "", argument = ""] = /^@(\w+)(?::(.*))?$/s.exec(text) ?? [];
+  if (Object.hasOwn(MODIFIERS, modifier)) return MODIFIERS[modifier]!(value, argument);
+  if (text[0] === "!" && parsed(text.slice(1)) !== undefined) return parsed(text.slice(1));
+  if (/^(?:\[.*\]|\{.*\})$/s.test(text)) return multipath(value, text);
+  if (!isObject(value)) return undefined;
+  const names = Object.keys(value).filter((name) => matches(name, text));
+  return names.map((name) => value[name]).find((member) => names.length === 1 || rest(member) !== undefined);
+}
+
+function multipath(value: Json, text: string): Json {
+  const members = split(text.slice(1, -1), ",").flatMap((member) => {
+    const [, quoted, path = ""] = /^(?:("(?:[^"\\]|\\.)*"):)?(.*)$/s.exec(member.trim())!;
+    const found = path === "" ? undefined : select(value, path);
+    const name = quoted === undefined ? (stepsOf(path).at(-1)!.name ?? "_") : String(parsed(quoted));
+    return found === undefined ? [] : [[name, found] as const];
+  });
+  return text[0] === "[" ? members.map(([, found]) => found) : Object.fromEntries(members);
+}
+
+const same = (value: Json): Json => value;
+
+const MODIFIERS: Readonly<Record<string, (value: Json, argument: string) => Json>> = {
+  this: same,
+  valid: same,
+  ugly: same,
+  pretty: same,
+  reverse: (value) =>
+    Array.isArray(value)
+      ? value.toReversed()
+      : isObject(value)
+        ? Object.fromEntries(Object.entries(value).reverse())
+        : value,
+  keys: (value) => (isObject(value) ? Object.keys(value) : [value].flat().map(() => null)),
+  values: (value) => (isObject(value) ? Object.values(value) : [value].flat()),
+  flatten: (value, argument) =>
+    Array.isArray(value) ? value.flat(memberOf(parsed(argument), "deep") === true ? Infinity : 1) : value,
+  join: (value) => (Array.isArray(value) ? Object.fromEntries(value.filter(isObject).flatMap(Object.entries)) : value),
+  tostr: (value) => JSON.stringify(value),
+  fromstr: (value) => (typeof value === "string" ? parsed(value) : value),
+  group(value) {
+    const columns = Object.entries(isObject(value) ? value : {}).filter(([, column]) => Array.isArray(column));
+    const rows: [string, Json][][] = [];
+    for (const [name, column] of columns) (column as Json[]).forEach((item, i) => (rows[i] ??= []).push([name, item]));
+    return rows.map((row) => Object.fromEntries(row));
+  },
+  dig: function dig(value, path): Json[] {
+    const found = select(value, path);
+    const members = typeof value === "object" && value !== null ? Object.values(value) : [];
+    return [...(found === undefined ? [] : [found]), ...members.flatMap((member) => dig(member, path))];
+  },
+};
+
+/** Reads a query such as `age>=40`, `name%"D*"` or `nets.#(=="fb")`. One without an operator tests for existence. */
+function matcherOf(query: string): (item: Json) => boolean {
+  const left = split(query, "!=<>%")[0]!;
+  const [, operator, written = ""] = /^(==?|!=|<=?|>=?|!?%)?\s*(.*?)\s*$/s.exec(query.slice(left.length))!;
+  const path = left.trim();
+  const operand = written[0] === '"' ? String(parsed(written) ?? written.slice(1, -1)) : written;
+  return (item) => {
+    const value = path === "" ? item : select(item, path);
+    if (operator === undefined) return value !== undefined;
+    if (written[0] === "~") return isTruthy(value, written.slice(1)) === (operator !== "!=");
+    return compares(value, operator, operand);
+  };
+}
+
+function isTruthy(value: Json, test: string): boolean {
+  if (test === "*") return value !== undefined;
+  if (test === "null") return value === undefined || value === null;
+  const text = typeof value === "string" ? value : null;
+  if (test === "true")
+    return value === true || (typeof value === "number" && value !== 0) || truthOf(text ?? "") === true;
+  return test === "false" && (text === null ? !value : truthOf(text) === false);
+}
+
+function compares(value: Json, operator: string, operand: string): boolean {
+  if (operator.endsWith("%")) return typeof value === "string" && matches(value, operand) === (operator === "%");
+  if (typeof value === "object" || value === undefined) return false;
+  const [a, b] = typeof value === "number" ? [value, Number(operand) || 0] : [String(value), operand];
+  if (a === b) return operator.includes("=") && operator !== "!=";
+  return operator === "!=" || operator[0] === (a < b ? "<" : ">");
+}
+
+/** Matches `*` and `?` by going back to the latest `*` only, so that no pattern takes exponential time. */
+function matches(text: string, pattern: string): boolean {
+  const chars = Array.from(text);
+  const tokens = pattern.match(/\\.|./gsu) ?? [];
+  let [at, next, star, resumeAt] = [0, 0, -1, 0];
+  while (at < chars.length) {
+    const token = tokens[next];
+    if (token === "*") [star, resumeAt] = [next++, at];
+    else if (token === "?" || (token !== undefined && unescaped(token) === chars[at])) [at, next] = [at + 1, next + 1];
+    else if (star >= 0) [at, next] = [++resumeAt, star + 1];
+    else return false;
+  }
+  return tokens.slice(next).every((token) => token === "*");
+}
+
+function unescaped(text: string): string {
+  return text.replace(/\\(.)/gs, "$1");
+}
+
+function parsed(text: string): Json {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function isObject(value: Json): value is Record<string, Json> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,190 @@
+// Records the requests of a script that share their tags, with the meaning that k6 gives to its metrics.
+
+import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../engine/base/driver.ts";
+import { decoded } from "../../../../engine/javascript/decoding.ts";
+import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
+import { StepFailures } from "../../../../engine/session/failures.ts";
+import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
+import { Operation } from "../../../../engine/session/operation.ts";
+import { PHASES } from "../../../../metrics/results.ts";
+import { INTERNAL_PREFIX, REQUESTS } from "../../../../metrics/series/series.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { TagSet, TagTable } from "../vu/tags.ts";
+import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
+import { ExpectedStatuses } from "./expected.ts";
+import { ocspOf } from "./ocsp.ts";
+
+/** These tags of k6 multiply the series, so a request has them only if a threshold selects by them. */
+const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
+  error: (_, failure) => failure?.message ?? "",
+  error_code: (exchange, failure) => String(errorCodeOf(exchange?.status ?? 0, failure) || ""),
+  ip: (exchange) => exchange?.peer?.address ?? "",
+  ocsp_status: (exchange, failure) => (failure === null ? ocspOf(exchange!.peer).status : ""),
+  proto: (exchange, failure) => (failure === null ? protoOf(exchange!) : ""),
+  tls_version: (exchange, failure) => (failure === null ? tlsVersionOf(exchange!) : ""),
+};
+const SYSTEM_TAGS = new Set(["method", "status", "expected_response", "url"]);
+const STANDARD_METHODS = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"]);
+/** k6 sends these again if the target closes an idle connection without reading them. */
+const RESENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
+
+export function protoOf(exchange: Exchange): string {
+  return exchange.statusLine?.().split(" ", 1)[0] ?? "";
+}
+
+export function tlsVersionOf({ peer }: Exchange): string {
+  return (peer?.tlsVersion ?? "").replace("TLSv", "tls").replace(/^tls1$/, "tls1.0");
+}
+
+/** Returns k6's `http_req_duration`, which leaves out the time until the connection was ready. */
+export function durationOf({ startMs, endMs, writtenMs, setup }: Exchange): number {
+  if (writtenMs === 0) return 0;
+  if (setup === null || setup === undefined) return endMs - startMs;
+  return Math.max(0, endMs - startMs - setup.blockedMs - setup.connectingMs - setup.tlsMs);
+}
+
+/** In k6, the time that a request is blocked includes connecting. */
+function blockedMsOf({ blockedMs, connectingMs, tlsMs }: Setup): number {
+  return blockedMs + connectingMs + tlsMs;
+}
+
+export class ScriptOperation extends Operation {
+  override readonly ifUnread: "resend" | "fail";
+  readonly method: string;
+  /** With null, no status is unexpected. */
+  readonly expected: ExpectedStatuses | null;
+  /** These two belong to the exchange that was recorded last, whose caller reads them straight afterwards. */
+  failure: Failure | null = null;
+  decodedBody: Buffer | null = null;
+  readonly #table: TagTable;
+  readonly #outcomeTags: readonly string[];
+  /** The arena keeps phases by scenario, so those that a threshold selects by tags are recorded with these tags too. */
+  readonly #selectedPhases: readonly { readonly phase: (typeof PHASES)[number]; readonly metric: string }[];
+  /** These are pairs of a status and its slot. */
+  readonly #slots: number[] = [];
+  /** With outcome tags or selected phases, each status has a set of tags. */
+  #sets: Map<number, TagSet> | null = null;
+
+  constructor(scope: Scope, driver: Driver, set: TagSet, method: string, expected: ExpectedStatuses | null) {
+    const { context, scenario } = scope;
+    const { table } = set;
+    const name = set.tags.find((tag) => tag.name === "name") ?? { name: "name", value: "", isReserved: true };
+    const failures = new StepFailures(table.recorder, scenario?.name ?? "", name.value, NO_EVALUATION, name.isReserved);
+    super({ name: name.value, protocol: "http", driver, evaluation: NO_EVALUATION, context, failures }, [
+      ...set.tags.filter((tag) => !SYSTEM_TAGS.has(tag.name)),
+      ...(set.get("protocol") === undefined ? reservedTags({ protocol: "http" }) : []),
+      ...(table.isSelectedBy("url") ? [table.tagOf("url", name.value)] : []),
+      STANDARD_METHODS.has(method)
+        ? { name: "method", value: method, isReserved: true }
+        : table.tagOf("method", method),
+    ]);
+    this.ifUnread = RESENT_METHODS.has(method) ? "resend" : "fail";
+    this.method = method;
+    this.expected = expected;
+    this.#table = table;
+    this.#selectedPhases = PHASES.filter((phase) => table.needsAllTags(`http_req_${phase}`)).map((phase) => ({
+      phase,
+      metric: `${INTERNAL_PREFIX}http_req_${phase}`,
+    }));
+    this.#outcomeTags = Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag));
+  }
+
+  /** As in k6, a request with an error has the status 0, and its duration counts even if it is 0. */
+  override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
+    const { arena, intervalOf } = this.context;
+    const { startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
+    const failure = (this.failure = exchange.error === null ? this.#decode(request, exchange) : failureOf(exchange));
+    if (failure === SWITCHED) {
+      this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
+      return false;
+    }
+    const status = failure === null ? exchange.status : 0;
+    const isFailed = this.#isUnexpected(status);
+    const slot = this.#slotOf(status, isFailed, exchange, failure);
+    arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
+    arena.requestEnded(intervalOf(endMs), isFailed);
+    if (isFailed && failure?.code === DECOMPRESSION) this.failures.unsent("protocol", failure.message);
+    else if (isFailed) this.failures.request(request, exchange);
+    const durationMs = durationOf(exchange);
+    const waitingMs = writtenMs === 0 ? 0 : (firstByteMs > 0 ? firstByteMs : endMs) - writtenMs;
+    const sendingMs = writtenMs === 0 ? 0 : durationMs - (endMs - writtenMs);
+    const receivingMs = firstByteMs > 0 ? endMs - firstByteMs : -1;
+    if (writtenMs > 0 && setup !== undefined)
+      arena.phases(this.context.scenario, setup && { ...setup, blockedMs: blockedMsOf(setup) }, sendingMs, receivingMs);
+    if (this.#selectedPhases.length > 0)
+      this.#recordSelectedPhases(this.#setOf(status, isFailed, exchange, failure), setup, sendingMs, receivingMs);
+    arena.series.timings(slot, durationMs, endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs), waitingMs);
+    return isFailed;
+  }
+
+  /** Records a request that k6 counts although it cannot be sent, such as one to a URL without a scheme. */
+  recordUnsendable(failure: Failure, nowMs: number): void {
+    const { arena, intervalOf, observer } = this.context;
+    const isFailed = this.#isUnexpected(0);
+    const slot = this.#slotOf(0, isFailed, null, failure);
+    arena.series.request(slot, 0, 0);
+    arena.series.timings(slot, 0, 0, 0);
+    if (this.#selectedPhases.length > 0)
+      this.#recordSelectedPhases(this.#setOf(0, isFailed, null, failure), null, 0, 0);
+    arena.requestEnded(intervalOf(nowMs), isFailed);
+    if (isFailed) this.failures.unsent("other", `not sent: ${failure.message}`);
+    observer?.onUnsent(this, "other", failure.message);
+  }
+
+  /** Lists a failed check among the failures, with this response as its sample. */
+  explainFailedCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
+    this.failures.scriptCheck(name, request, exchange);
+  }
+
+  /** As in k6, a phase that a request did not reach took 0 ms. */
+  #recordSelectedPhases(set: TagSet, setup: Setup | null | undefined, sending: number, receiving: number): void {
+    const blocked = setup ? blockedMsOf(setup) : 0;
+    const all = {
+      blocked,
+      connecting: setup?.connectingMs ?? 0,
+      tls_handshaking: setup?.tlsMs ?? 0,
+      sending,
+      receiving,
+    };
+    for (const { phase, metric } of this.#selectedPhases)
+      this.#table.recorder.observe(set.slotOf(metric, "trend"), Math.max(0, all[phase]));
+  }
+
+  #decode({ keepBody }: PreparedRequest, exchange: Exchange): Failure | null {
+    const coding = keepBody ? exchange.header("content-encoding") : null;
+    this.decodedBody = null;
+    if (coding === null) return null;
+    try {
+      this.decodedBody = decoded(exchange.body, coding);
+      return null;
+    } catch (error) {
+      return { code: DECOMPRESSION, message: `error decompressing response body (${(error as Error).message})` };
+    }
+  }
+
+  #isUnexpected(status: number): boolean {
+    return this.expected !== null && !ExpectedStatuses.has(this.expected, status);
+  }
+
+  #slotOf(status: number, isFailed: boolean, exchange: Exchange | null, failure: Failure | null): number {
+    if (this.#outcomeTags.length > 0)
+      return this.#setOf(status, isFailed, exchange, failure).slotOf(REQUESTS, "requests");
+    const slots = this.#slots;
+    for (let i = 0; i < slots.length; i += 2) if (slots[i] === status) return slots[i + 1]!;
+    const slot = this.context.arena.series.intern(seriesKey(REQUESTS, this.#tagsOf(status, isFailed)), "requests");
+    slots.push(status, slot);
+    return slot;
+  }
+
+  #setOf(status: number, isFailed: boolean, exchange: Exchange | null, failure: Failure | null): TagSet {
+    const start =
+      (this.#sets ??= new Map<number, TagSet>()).get(status) ?? this.#table.setOf(this.#tagsOf(status, isFailed));
+    this.#sets.set(status, start);
+    return this.#outcomeTags.reduce((all, tag) => all.with(tag, OUTCOME_TAGS[tag]!(exchange, failure)), start);
+  }
+
+  #tagsOf(status: number, isFailed: boolean): TagSet["tags"] {
+    const verdict = this.expected === null ? {} : { expected_response: String(!isFailed) };
+    return [...this.tags, ...reservedTags({ status: String(status), ...verdict })];
+  }
+}

@@ -1,0 +1,90 @@
+// Holds a script's HTTP requests to its option `rps`, which is a total for the swarm. A thread takes the part of it
+// that it has of the VUs, so the parts add up without any agent asking another.
+
+import { monotonicMs } from "../../../../engine/base/clock.ts";
+import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
+import { CIRCLE, ownedBelow, type Stripe } from "../../../../plan/schedule/stripe.ts";
+import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
+import { hasVuTime, vusAt } from "../../../../plan/schedule/vu-time.ts";
+import type { Plan } from "../../../../plan/types.ts";
+import { Delay } from "../vu/event-loop.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { Script } from "../vu/script.ts";
+
+/** A thread's part is computed again after this time. A shorter one follows ramps more closely, and costs more. */
+const SHARE_REFRESH_MS = 100;
+/** Timers fire late, so requests may catch up by this much. More would allow larger bursts. */
+const MAX_CATCH_UP_MS = 50;
+
+export interface Waiter {
+  /** True if the request's iteration has ended, so that it needs no turn. */
+  readonly isStale: boolean;
+  start(): void;
+}
+
+class RateLimit {
+  readonly #perSecond: number;
+  readonly #scope: Scope;
+  readonly #waiting = new Set<Waiter>();
+  #delay: Delay | null = null;
+  #lastMs = Number.NEGATIVE_INFINITY;
+  #share = 1;
+  #refreshAtMs = 0;
+
+  constructor(perSecond: number, scope: Scope) {
+    this.#perSecond = perSecond;
+    this.#scope = scope;
+  }
+
+  add(waiter: Waiter): void {
+    this.#waiting.add(waiter);
+    if (this.#delay === null) this.#delay = new Delay(0, this.#release);
+  }
+
+  readonly #release = (): void => {
+    for (const waiter of this.#waiting) {
+      const nowMs = monotonicMs();
+      const dueMs = this.#lastMs + 1000 / (this.#perSecond * this.#shareAt(nowMs));
+      if (!waiter.isStale && dueMs > nowMs) {
+        this.#delay = new Delay(Math.min(dueMs - nowMs, SHARE_REFRESH_MS), this.#release);
+        return;
+      }
+      this.#waiting.delete(waiter);
+      if (waiter.isStale) continue;
+      this.#lastMs = nowMs - dueMs <= MAX_CATCH_UP_MS ? dueMs : nowMs;
+      waiter.start();
+    }
+    this.#delay = null;
+  };
+
+  /** A thread whose VUs only finish their iterations keeps the part that it had. */
+  #shareAt(nowMs: number): number {
+    const { plan, context, startAtMs } = this.#scope;
+    const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
+    if (stripe === undefined) return this.#share;
+    this.#refreshAtMs = nowMs + SHARE_REFRESH_MS;
+    return (this.#share = shareOf(plan, stripe, this.#scope.swarmNowMs() - startAtMs) || this.#share);
+  }
+}
+
+/** Returns the fraction of the run's planned VUs that a stripe has. */
+export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, elapsedMs: number): number {
+  let [own, all] = [0, 0];
+  for (const { executor, startTimeMs } of scenarios) {
+    const sinceMs = Math.max(0, elapsedMs) - startTimeMs;
+    if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
+    const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
+    all += vus;
+    // Arrivals are spread over all threads, however few VUs they need.
+    own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
+  }
+  return all === 0 ? 0 : own / all;
+}
+
+const limits = new WeakMap<Script, RateLimit>();
+
+/** Starts a request when its turn has come. The scenarios of one thread wait in one queue. */
+export function startInTurn(waiter: Waiter, scope: Scope, perSecond: number): void {
+  if (!limits.has(scope.script)) limits.set(scope.script, new RateLimit(perSecond, scope));
+  limits.get(scope.script)!.add(waiter);
+}

@@ -1,0 +1,40 @@
+// Builds the request that follows a redirect, by the rules of k6, which differ from a browser's.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Hop } from "./client.ts";
+import { headerOf, receivedText, setHeader, withoutHeaders } from "./headers.ts";
+import type { ScriptRequest } from "./request.ts";
+import { resolveUrl } from "./url.ts";
+
+/** These headers go only to the host of the first request and to its subdomains. */
+const SENSITIVE = ["Authorization", "Www-Authenticate", "Cookie2", "Proxy-Authorization", "Proxy-Authenticate"];
+
+export interface Redirect {
+  readonly hop: Hop;
+  readonly headers: readonly string[];
+}
+
+/** Returns where a response redirects to, or null if it does not. */
+export function locationOf(exchange: Exchange): string | null {
+  const { status } = exchange;
+  if (status < 301 || status > 308 || (status > 303 && status < 307)) return null;
+  return exchange.values?.("location")[0] || null;
+}
+
+/** `last` is the request that was redirected, without the cookies of the jar. Throws an InvalidRequest for a bad URL. */
+export function redirectOf(first: ScriptRequest, last: Redirect, status: number, location: string): Redirect {
+  const from = last.hop.target;
+  const target = first.sender.client.targetOf(resolveUrl(receivedText(location), from.url.href));
+  const keepsBody = status >= 307;
+  const method = keepsBody || last.hop.method === "HEAD" ? last.hop.method : "GET";
+  const host = target.url.flaw === null ? target.site.hostname : "";
+  const firstHost = first.target.site.hostname;
+  const isTrusted = host === firstHost || host.endsWith(`.${firstHost}`);
+  const isAbsolute = /^[a-z][a-z\d+.-]*:/i.test(location);
+  const dropped = ["Cookie", "Referer", ...(isTrusted ? [] : SENSITIVE), ...(isAbsolute ? ["Host"] : [])];
+  const headers = withoutHeaders(last.headers, dropped);
+  const leavesTls = from.url.origin.startsWith("https:") && !target.url.origin.startsWith("https:");
+  const referer = headerOf(first.headers, "Referer") || (leavesTls ? undefined : from.url.bare);
+  if (referer !== undefined) setHeader(headers, "Referer", referer);
+  return { hop: { method, target, body: keepsBody ? last.hop.body : null }, headers };
+}

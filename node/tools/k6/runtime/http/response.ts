@@ -1,0 +1,306 @@
+// The response that a script sees. Most scripts read little more than its status, so the rest is built when it is read.
+
+import { createRequire } from "node:module";
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import { followPath, MAX_SCANS, reachedString, reachedText } from "../../../../engine/session/json-scanner.ts";
+import { LazyFields } from "../contract.ts";
+import { arrayBufferOf } from "../crypto/bytes.ts";
+import type { Selection } from "../html/selection.ts";
+import { pairsOf, responseCookiesOf } from "./cookies.ts";
+import { errorCodeOf, type Failure } from "./errors.ts";
+import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
+import { plainStepsOf, select } from "./gjson.ts";
+import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
+import { ocspOf } from "./ocsp.ts";
+import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
+import type { ScriptRequest, Sender } from "./request.ts";
+import type { Transfer } from "./transfer.ts";
+
+const require = createRequire(import.meta.url);
+
+export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
+
+const UNREAD = Symbol("unread");
+
+/** What a request was, as `response.request` shows it. */
+class RequestView extends LazyFields {
+  method: string;
+  url: string;
+  readonly #transfer: Transfer;
+  #headers: object | undefined;
+
+  constructor(transfer: Transfer) {
+    super();
+    this.method = transfer.request.method;
+    this.url = transfer.request.target.url.href;
+    this.#transfer = transfer;
+  }
+
+  get body(): string {
+    return this.#transfer.request.plainBody?.toString() ?? "";
+  }
+
+  get headers(): object {
+    const { request, firstCookie } = this.#transfer;
+    const all = firstCookie === null ? request.headers : setHeader([...request.headers], "Cookie", firstCookie);
+    return (this.#headers ??= Object.fromEntries(
+      all.flatMap((name, i) => (i % 2 === 0 ? [[name, [all[i + 1]]]] : [])),
+    ));
+  }
+
+  get cookies(): object {
+    const { request, firstCookie } = this.#transfer;
+    const pairs = pairsOf(firstCookie ?? headerOf(request.headers, "Cookie"));
+    const cookies = pairs.map(([name, value]) => ({ name, value, replace: false }));
+    return { ...Object.groupBy(cookies, ({ name }) => name) };
+  }
+
+  listFields(): void {
+    if (#transfer in this) makePlain(this, RequestView.prototype, ["headers", "body", "cookies"]);
+  }
+
+  toJSON(): object {
+    return { method: this.method, url: this.url, headers: this.headers, body: this.body, cookies: this.cookies };
+  }
+}
+
+/**
+ * Gives the object the prototype's accessors and methods, bound, as enumerable properties of its own. It then loses that
+ * prototype, because a copy that inherits from it would lack the private fields.
+ */
+function makePlain(object: object, prototype: object, names: readonly string[]): void {
+  for (const name of names.filter((each) => !Object.hasOwn(object, each))) {
+    const inherited = Object.getOwnPropertyDescriptor(prototype, name)!;
+    const bound = Object.entries(inherited).map(([key, part]) => [
+      key,
+      typeof part === "function" ? part.bind(object) : part,
+    ]);
+    Object.defineProperty(object, name, { ...Object.fromEntries(bound), enumerable: true });
+  }
+  Object.setPrototypeOf(object, Object.prototype);
+}
+
+type Reader = (answer: Exchange | null, transfer: Transfer | null) => unknown;
+
+/** These fields are read seldom. `answer` is null unless a complete response arrived. */
+const FIELDS: Readonly<Record<string, Reader>> = {
+  remote_ip: (_, transfer) => transfer?.exchange?.peer?.address ?? "",
+  remote_port: (_, transfer) => transfer?.exchange?.peer?.port ?? 0,
+  url: (_, transfer) => transfer?.hop.target.url.href ?? "",
+  status_text: (answer) => (answer === null ? "" : statusTextOf(answer)),
+  proto: (answer) => (answer === null ? "" : protoOf(answer)),
+  cookies: (answer) => responseCookiesOf(answer?.values!("set-cookie") ?? []),
+  tls_version: (answer) => (answer === null ? "" : tlsVersionOf(answer)),
+  tls_cipher_suite: (answer) => answer?.peer?.cipherSuite.replace(/(?<=_WITH_CHACHA20_POLY1305)_SHA256$/, "") ?? "",
+  ocsp: (answer) => ({ ...ocspOf(answer?.peer) }),
+};
+
+const KEYS = [...Object.keys(FIELDS), "status", "headers", "body", "timings", "error", "error_code", "request"];
+
+const METHODS = ["json", "html", "submitForm", "clickLink"];
+
+export class Response extends LazyFields {
+  status: number;
+  error: string;
+  error_code: number;
+  /** The transfer is null if the arguments of the request were invalid. */
+  readonly #transfer: Transfer | null;
+  readonly #navigate: Navigate;
+  #body: unknown = UNREAD;
+  #json: unknown = UNREAD;
+  #scans = 0;
+  #headers: unknown = UNREAD;
+  #timings: unknown = UNREAD;
+  #request: unknown = UNREAD;
+
+  constructor(transfer: Transfer | null, failure: Failure | null, navigate: Navigate) {
+    super();
+    this.status = failure === null ? (transfer?.exchange?.status ?? 0) : 0;
+    this.error = failure === null ? "" : failure.message;
+    this.error_code = errorCodeOf(this.status, failure);
+    this.#transfer = transfer;
+    this.#navigate = navigate;
+  }
+
+  static {
+    for (const [name, read] of Object.entries(FIELDS)) {
+      const set = function (this: Response, value: unknown): unknown {
+        Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+        return value;
+      };
+      const get = function (this: Response): unknown {
+        return set.call(this, read(this.#answer(), this.#transfer));
+      };
+      Object.defineProperty(this.prototype, name, { get, set, enumerable: true, configurable: true });
+    }
+    for (const name of ["body", "headers", "timings", "request"])
+      Object.defineProperty(this.prototype, name, { enumerable: true });
+  }
+
+  /** If the checked value is a response, lists the check among the run's failures, unless its request is there already. */
+  static explainFailedCheck(response: unknown, name: string): void {
+    if (typeof response !== "object" || response === null || !(#transfer in response)) return;
+    const answer = response.#answer();
+    const transfer = response.#transfer!;
+    if (answer !== null && answer.status < 400)
+      transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
+  }
+
+  get body(): unknown {
+    if (this.#body !== UNREAD) return this.#body;
+    const answer = this.#answer();
+    return (this.#body = answer === null ? null : bodyOf(answer, this.#transfer!.decodedBody, this.#transfer!.request));
+  }
+
+  set body(value: unknown) {
+    this.#body = value;
+    this.#json = UNREAD;
+    this.#scans = MAX_SCANS;
+  }
+
+  get headers(): unknown {
+    return this.#headers === UNREAD
+      ? (this.#headers = responseHeadersOf(this.#answer()?.headers!() ?? []))
+      : this.#headers;
+  }
+
+  set headers(value: unknown) {
+    this.#headers = value;
+  }
+
+  get timings(): unknown {
+    return this.#timings === UNREAD ? (this.#timings = timingsOf(this.#transfer?.exchange ?? null)) : this.#timings;
+  }
+
+  set timings(value: unknown) {
+    this.#timings = value;
+  }
+
+  get request(): unknown {
+    if (this.#request === UNREAD) this.#request = this.#transfer === null ? null : new RequestView(this.#transfer);
+    return this.#request;
+  }
+
+  set request(value: unknown) {
+    this.#request = value;
+  }
+
+  /** As in k6, a body that is not JSON throws without a selector, and gives undefined with one. */
+  json(selector?: unknown): unknown {
+    if (this.#json === UNREAD) {
+      const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
+      if (scanned !== UNREAD) return scanned;
+      const text = this.#text("JSON");
+      // A failing target often sends a page, and the exception of `JSON.parse` costs half as much as a whole request.
+      let flaw = text[0] === "<" ? "Unexpected token '<'" : null;
+      try {
+        if (flaw === null) this.#json = JSON.parse(text);
+      } catch (error) {
+        flaw = (error as Error).message;
+      }
+      if (flaw !== null && selector !== undefined) return undefined;
+      if (flaw !== null) throw jsonErrorOf(text, flaw);
+    }
+    return selector === undefined ? this.#json : select(this.#json, String(selector));
+  }
+
+  html(selector?: unknown): Selection {
+    const { parseHTML } = require("../html/selection.ts") as typeof import("../html/selection.ts");
+    const page = parseHTML(this.#text("HTML"), this.#url());
+    return selector === undefined ? page : page.find(String(selector));
+  }
+
+  submitForm(args?: unknown): unknown {
+    const request = formRequestOf(this.html(), this.#url(), args);
+    return this.#navigate(this.#transfer!.request.sender, ...request);
+  }
+
+  clickLink(args?: unknown): unknown {
+    const request = linkRequestOf(this.html(), this.#url(), args);
+    return this.#navigate(this.#transfer!.request.sender, ...request);
+  }
+
+  listFields(): void {
+    if (#transfer in this) makePlain(this, Response.prototype, [...KEYS, ...METHODS]);
+  }
+
+  override hasOwnProperty(name: PropertyKey): boolean {
+    this.listFields();
+    return Object.hasOwn(this, name);
+  }
+
+  toJSON(): object {
+    return { ...Object.fromEntries(KEYS.map((key) => [key, Reflect.get(this, key)])), ...(this as object) };
+  }
+
+  #answer(): Exchange | null {
+    return this.#transfer?.failure === null ? this.#transfer.exchange : null;
+  }
+
+  /** Finds a value in the bytes of the body. Returns UNREAD if the body has to be parsed for that. */
+  #scan(selector: string): unknown {
+    const answer = this.#answer();
+    if (answer === null || this.#transfer!.request.responseType !== "text" || this.#scans++ >= MAX_SCANS) return UNREAD;
+    const steps = plainStepsOf(selector);
+    const reached = steps && followPath(this.#transfer!.decodedBody ?? answer.body, steps);
+    if (reached === null) return UNREAD;
+    return reached.steps < steps!.length ? undefined : (reachedString() ?? JSON.parse(reachedText()));
+  }
+
+  #url(): string {
+    return String(Reflect.get(this, "url"));
+  }
+
+  #text(format: string): string {
+    const { body } = this;
+    if (typeof body === "string") return body;
+    if (body instanceof ArrayBuffer) return Buffer.from(body).toString();
+    throw new Error(
+      `the body is null so we can't transform it to ${format} - this likely was because of a request error getting the response`,
+    );
+  }
+}
+
+// The accessor of LazyFields takes the place of these.
+for (const { prototype } of [Response, RequestView]) Reflect.deleteProperty(prototype, "constructor");
+
+function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: ScriptRequest): unknown {
+  if (responseType === "none" || answer.status === 204 || answer.status === 304) return null;
+  const bytes = decoded ?? answer.body;
+  return responseType === "text" ? bytes.toString() : arrayBufferOf(bytes);
+}
+
+/** HTTP/2 has no reason phrase, and k6 then shows the standard one. */
+function statusTextOf(answer: Exchange): string {
+  const line = answer.statusLine!();
+  if (!line.startsWith("HTTP/2")) return receivedText(line.slice(line.indexOf(" ") + 1));
+  return `${answer.status} ${process.getBuiltinModule("node:http").STATUS_CODES[answer.status] ?? ""}`;
+}
+
+function timingsOf(exchange: Exchange | null): object {
+  const { setup, writtenMs = 0, firstByteMs = 0, endMs = 0 } = exchange ?? {};
+  const { blockedMs = 0, connectingMs = 0, tlsMs = 0 } = setup ?? {};
+  const duration = exchange === null ? 0 : durationOf(exchange);
+  const receiving = writtenMs > 0 && firstByteMs > 0 ? endMs - firstByteMs : 0;
+  const waiting = writtenMs > 0 ? Math.max(0, endMs - receiving - writtenMs) : 0;
+  return {
+    duration,
+    // In k6, the time until a request has its connection includes connecting.
+    blocked: blockedMs + connectingMs + tlsMs,
+    looking_up: 0,
+    connecting: connectingMs,
+    tls_handshaking: tlsMs,
+    sending: Math.max(0, duration - waiting - receiving),
+    waiting,
+    receiving,
+  };
+}
+
+/** V8 quotes the body in some messages. That part is left out, because exceptions are counted by their message. */
+function jsonErrorOf(text: string, message: string): Error {
+  const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
+  const lines = text.slice(0, position + 1).split("\n");
+  const flaw = message.replace(/(?:, (?:\.\.\.)?"| (?:in JSON )?at position).*$/s, "");
+  const place = `line ${lines.length}, character ${lines.at(-1)!.length}`;
+  return new Error(`cannot parse json due to an error at ${place} , error: ${flaw}`);
+}

@@ -1,0 +1,85 @@
+// Gives the samples of a script's request all of k6's tags. The results keep fewer, because each multiplies their series.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Sampler, SeriesHandle } from "../../../../engine/recording/sampler.ts";
+import { OTHER } from "../../../../metrics/series/series.ts";
+import { maskUrl } from "../../../../plan/syntax/secrets.ts";
+import { metadataOf } from "../vu/metadata.ts";
+import type { Hop } from "./client.ts";
+import { errorCodeOf, type Failure, SWITCHED } from "./errors.ts";
+import { ExpectedStatuses } from "./expected.ts";
+import { ocspOf } from "./ocsp.ts";
+import { protoOf, type ScriptOperation, tlsVersionOf } from "./operation.ts";
+import type { ScriptRequest } from "./request.ts";
+
+/** One request on the wire that has ended. The exchange is null if it could not be sent. */
+interface Ended {
+  readonly request: ScriptRequest;
+  readonly hop: Hop;
+  readonly operation: ScriptOperation | null;
+  readonly exchange: Exchange | null;
+  readonly failure: Failure | null;
+}
+
+interface Outcome extends Readonly<Record<"proto" | "tls" | "ip" | "ocsp", string | null | undefined>> {
+  readonly status: number;
+  readonly series: SeriesHandle;
+}
+
+/** An operation remembers the series of this many outcomes. They are searched in turn. */
+const MAX_OUTCOMES = 32;
+const known = new WeakMap<ScriptOperation, Outcome[]>();
+
+export function sampleRequest(sampler: Sampler, ended: Ended): void {
+  const { request, exchange, failure } = ended;
+  if (failure === SWITCHED) return;
+  const operation = ended.operation!;
+  const status = failure === null ? exchange!.status : 0;
+  const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
+  let series: SeriesHandle | undefined;
+  // Messages and overflowing names are unbounded, so their series are not remembered.
+  if (failure !== null || operation.name === OTHER) series = seriesOf(sampler, ended, status, failed);
+  else {
+    const outcomes = known.get(operation) ?? known.getOrInsert(operation, []);
+    const { peer } = exchange!;
+    // This is `protoOf` without its cost, and as good for telling responses apart.
+    const proto = exchange!.statusLine?.().slice(0, "HTTP/1.1".length);
+    const [tls, ip] = [peer?.tlsVersion, sampler.systemTags.has("ip") ? peer?.address : undefined];
+    const ocsp = peer?.ocspResponse && ocspOf(peer).status;
+    series = outcomes.find(
+      (each) =>
+        each.status === status && each.proto === proto && each.tls === tls && each.ip === ip && each.ocsp === ocsp,
+    )?.series;
+    if (series === undefined) {
+      series = seriesOf(sampler, ended, status, failed);
+      if (outcomes.length < MAX_OUTCOMES) outcomes.push({ status, proto, tls, ip, ocsp, series });
+    }
+  }
+  sampler.request(series, exchange, failed, metadataOf(request.sender.vu, sampler));
+}
+
+function seriesOf(
+  sampler: Sampler,
+  { request, hop, exchange, failure }: Ended,
+  status: number,
+  failed: number,
+): SeriesHandle {
+  const { mask } = request.tags.table.recorder;
+  const name = request.tags.get("name") ?? maskUrl(hop.target.url.name);
+  const outcome = {
+    error: failure?.message ?? "",
+    error_code: String(errorCodeOf(status, failure) || ""),
+    expected_response: Number.isNaN(failed) ? "" : String(failed === 0),
+    ip: exchange?.peer?.address ?? "",
+    ocsp_status: failure === null ? ocspOf(exchange!.peer).status : "",
+    proto: failure === null ? protoOf(exchange!) : "",
+    tls_version: failure === null ? tlsVersionOf(exchange!) : "",
+  };
+  const tags = [
+    ["group", ""],
+    ...request.tags.tags.map((tag) => [tag.name, tag.value]),
+    ...Object.entries({ name, url: name, method: hop.method, status: String(status) }),
+    ...Object.entries(outcome).filter(([, value]) => value !== ""),
+  ];
+  return sampler.seriesOf("http_reqs", "request", Object.fromEntries(tags.map(([tag, value]) => [tag, mask(value!)])));
+}

@@ -1,0 +1,61 @@
+// Sends one request of a script, and turns its end into a response or, with `throw`, into an exception.
+
+import { maskUrl } from "../../../../plan/syntax/secrets.ts";
+import { suspend } from "../contract.ts";
+import { startInStage } from "../vu/stages.ts";
+import { InvalidRequest, SWITCHED } from "./errors.ts";
+import { startInTurn } from "./rate-limit.ts";
+import { requestOf, type ScriptRequest, type Sender } from "./request.ts";
+import { Response } from "./response.ts";
+import { Transfer } from "./transfer.ts";
+
+/** Makes a request that blocks the VU. */
+export function send(sender: Sender, method: string, url: unknown, body: unknown, params: unknown): unknown {
+  let request: ScriptRequest;
+  try {
+    request = requestOf(sender, method, url, body, params);
+  } catch (error) {
+    return invalidResponseOf(sender, error);
+  }
+  return suspend(responseTo(request, true));
+}
+
+export function sendAsync(sender: Sender, method: string, url: unknown, body: unknown, params: unknown): unknown {
+  const { loop } = sender.vu;
+  try {
+    return loop.track(responseTo(requestOf(sender, method, url, body, params, true)));
+  } catch (error) {
+    if (!(error instanceof InvalidRequest)) throw error;
+    return loop.track(Promise.try(invalidResponseOf, sender, error));
+  }
+}
+
+/** The promise is rejected if the request fails and is to throw. It never settles if the iteration ends first. */
+export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response> {
+  // The error is made now, because only now does the stack show the script's line.
+  const error = request.throws ? new Error() : null;
+  return new Promise((resolve, reject) => {
+    const whole = new Transfer(request, (transfer) => {
+      const { failure } = transfer;
+      if (failure !== null) {
+        if (failure === SWITCHED) return reject(Object.assign(error ?? new Error(), { message: failure.message }));
+        const text = `${request.method} "${maskUrl(transfer.hop.target.url.name)}": ${failure.message}`;
+        if (error !== null) return reject(Object.assign(error, { message: text }));
+        request.sender.vu.script.logOnce("warn", `Request failed: ${text}`);
+      }
+      resolve(new Response(transfer, failure, send));
+    });
+    const { scope, script } = request.sender.vu;
+    if (script.options.rps > 0 && scope !== null) startInTurn(whole, scope, script.options.rps);
+    // A script that goes on could change its cookies before a later start.
+    else if (isBlocking) startInStage(whole);
+    else whole.start();
+  });
+}
+
+/** Rethrows what is not an InvalidRequest. As in k6, such a request is not counted, so it is always logged. */
+export function invalidResponseOf({ vu }: Sender, error: unknown): Response {
+  if (!(error instanceof InvalidRequest) || vu.script.options.throws) throw error;
+  vu.log("warn", `Request failed: ${maskUrl(vu.script.describe(error))}`);
+  return new Response(null, error, send);
+}

@@ -1,0 +1,73 @@
+// Runs a script's init code once, to find out what its plan must contain.
+
+import type { LogLine } from "../../../engine/base/resources.ts";
+import type { CustomMetricType } from "../../../plan/types.ts";
+import { BUILTINS } from "./builtins.ts";
+import type { Bundle } from "./contract.ts";
+import { NO_RESOURCES } from "./load-script.ts";
+import { Script } from "./vu/script.ts";
+import { outcomeOf, Vu } from "./vu/vu.ts";
+
+export interface Inspection {
+  /** The exported `options` as JSON data. It is empty if the script exports none. */
+  readonly options: Readonly<Record<string, unknown>>;
+  /** The names of the exported functions, such as `default`, `setup` and `handleSummary`. */
+  readonly functions: readonly string[];
+  readonly metrics: Readonly<Record<string, CustomMetricType>>;
+  /** The custom metrics whose values are milliseconds. */
+  readonly timeMetrics: readonly string[];
+  /** The paths that the script passed to `open`. Each must become a key of `Plan.files`. */
+  readonly files: readonly string[];
+  /** The reason that the init code gave to `test.abort()`, or null. The other fields are then incomplete. */
+  readonly abortReason: string | null;
+  /** The script must be compiled again with these modules, if there are any. The other fields are then incomplete. */
+  readonly missing: readonly string[];
+  /** Names what the init code did that needs agents of protocol level 2. */
+  readonly levelTwo: readonly string[];
+}
+
+/**
+ * Runs the init code as VU 0. `open` returns the bytes of a file or throws. An exception of the script is thrown as an
+ * Error whose message has the original file and line.
+ */
+export async function inspectScript(
+  bundle: Bundle,
+  env: Readonly<Record<string, string>>,
+  open: (path: string) => Uint8Array,
+  log: (line: LogLine) => void = () => {},
+): Promise<Inspection> {
+  const files = new Map<string, Uint8Array>();
+  const readFile = (path: string): Uint8Array => {
+    if (!files.has(path)) files.set(path, open(path));
+    return files.get(path)!;
+  };
+  const resources = { ...NO_RESOURCES, log };
+  const findings = { missing: new Set<string>(), levelTwo: new Set<string>() };
+  const script = new Script({ bundle, env, options: {}, isInspected: true, findings, resources, readFile });
+  const vu = new Vu(script, 0, BUILTINS);
+  const outcome = await outcomeOf((listener) => vu.init(listener));
+  if (outcome.kind === "threw" && findings.missing.size === 0) throw new Error(outcome.text);
+  const exports = outcome.kind === "returned" ? vu.exports : {};
+  const metrics = [...script.metrics];
+  return {
+    options: optionsOf(exports.options, script),
+    functions: Object.keys(exports).filter((name) => typeof exports[name] === "function"),
+    metrics: Object.fromEntries(metrics.map(([name, { type }]) => [name, type])),
+    timeMetrics: metrics.filter(([, { isTime }]) => isTime).map(([name]) => name),
+    files: [...files.keys()],
+    abortReason: outcome.kind === "returned" ? null : outcome.text,
+    missing: [...findings.missing],
+    levelTwo: [...findings.levelTwo],
+  };
+}
+
+function optionsOf(exported: unknown, script: Script): Inspection["options"] {
+  if (exported === undefined || exported === null) return {};
+  if (typeof exported !== "object" || Array.isArray(exported))
+    throw new Error("The export `options` must be an object.");
+  try {
+    return JSON.parse(JSON.stringify(exported)) as Inspection["options"];
+  } catch (error) {
+    throw new Error(`The export \`options\` must be plain data. ${script.describe(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,146 @@
+// One iteration of a script: it runs the VU's init code if the VU is new, calls the scenario's function, and counts the
+// outcome.
+
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
+import type { Session } from "../../../engine/session/session.ts";
+import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
+import { Delay } from "./vu/event-loop.ts";
+import type { Scope } from "./vu/scope.ts";
+import type { Listener, Outcome, Vu } from "./vu/vu.ts";
+
+const TAGGED_ITERATIONS = `${INTERNAL_PREFIX}iterations`;
+const TAGGED_DURATION = `${INTERNAL_PREFIX}iteration_duration`;
+
+/** What a runner keeps for each of its VUs. */
+export interface Seat {
+  readonly scope: Scope;
+  readonly session: Session;
+  readonly minDurationMs: number;
+  /** The VU is null until its init code has succeeded. */
+  vu: Vu | null;
+  /** This is the VU's own copy of what setup returned. */
+  data: unknown;
+  createVu(): Vu;
+}
+
+export class ScriptIteration implements Iteration, Listener {
+  bagIndex = -1;
+  onEnded: OnEnded | null = null;
+  isRefused = false;
+  readonly vu: number;
+  readonly #seat: Seat;
+  readonly #k: number;
+  readonly #onEnd: OnEnded;
+  #running: Vu | null = null;
+  #startMs = 0;
+  /** Once the iteration is counted, it may still keep its VU busy for a while. */
+  #state: "running" | "counted" | "ended" = "running";
+  #delay: Delay | null = null;
+
+  constructor(seat: Seat, k: number, onEnd: OnEnded) {
+    this.vu = seat.session.vu;
+    this.#seat = seat;
+    this.#k = k;
+    this.#onEnd = onEnd;
+  }
+
+  begin(intendedMs: number | null, startMs: number): void {
+    const seat = this.#seat;
+    this.#startMs = startMs;
+    seat.session.begin(intendedMs, startMs);
+    seat.scope.script.counts.vusActive++;
+    if (seat.vu !== null) this.#run(seat.vu);
+    else (this.#running = seat.createVu()).init(this);
+    // The executor leaves a VU whose iteration ended at once to its next turn, which may be far off.
+    if (this.#state === "ended") seat.scope.context.gate.wake();
+  }
+
+  interrupt(): void {
+    if (this.#state === "running") {
+      this.#running?.interrupt();
+      this.#countInterrupted();
+    }
+    this.#delay?.cancel();
+    this.#end(monotonicMs());
+  }
+
+  onOutcome(outcome: Outcome): void {
+    const { scope, session, minDurationMs } = this.#seat;
+    const vu = this.#running!;
+    if (outcome.kind === "returned" && vu.isInit) return this.#activate(vu);
+    const endMs = monotonicMs();
+    this.#state = "counted";
+    if (outcome.kind === "refused") this.isRefused = true;
+    else if (outcome.kind === "threw" && vu.isInit) {
+      // As in k6, the run cannot go on without one of its VUs.
+      scope.script.source.resources.abort(`the init code of VU ${vu.id} threw ${outcome.text}`, true);
+      this.#countInterrupted();
+    } else if (outcome.kind === "aborted") {
+      scope.script.source.resources.abort(outcome.text);
+      if (vu.isInit) this.#countInterrupted();
+      else this.#countAborted(endMs);
+    } else {
+      if (outcome.kind === "threw") {
+        session.abortCalls();
+        scope.recordException(outcome.text);
+      }
+      // As in k6, an iteration that threw is a completed one.
+      this.#complete(endMs);
+      scope.script.counts.iterationsCompleted++;
+    }
+    const leftMs = this.#startMs + minDurationMs - endMs;
+    if (leftMs > 0) this.#delay = new Delay(leftMs, () => this.#end(monotonicMs()));
+    else if (outcome.kind === "returned") this.#end(endMs);
+    // The script may still be unwinding, so the VU must not start its next iteration yet.
+    else setImmediate(() => this.#end(monotonicMs()));
+  }
+
+  #activate(vu: Vu): void {
+    const seat = this.#seat;
+    const { script } = seat.scope;
+    vu.activate(seat.scope, seat.session);
+    seat.vu = vu;
+    seat.data = script.setupData();
+    script.counts.vusInitialized++;
+    this.#startMs = seat.session.excludeUntilNow();
+    this.#run(vu);
+  }
+
+  #run(vu: Vu): void {
+    const seat = this.#seat;
+    this.#running = vu;
+    vu.iterationInTest = this.#k;
+    vu.globals.__ITER = ++vu.iteration;
+    vu.run(seat.scope.scenario!.exec ?? "default", seat.data, "", this);
+  }
+
+  /** As in k6, the iteration that aborts the run counts in `iterations`, although the script sees it as interrupted. */
+  #countAborted(endMs: number): void {
+    const { session, scope } = this.#seat;
+    session.abortCalls();
+    this.#complete(endMs);
+    scope.script.counts.iterationsInterrupted++;
+  }
+
+  #complete(endMs: number): void {
+    const { session, scope } = this.#seat;
+    session.complete(endMs);
+    if (!scope.tagsIterations) return;
+    const tags = this.#running!.tags!;
+    tags.table.recorder.add(tags.slotOf(TAGGED_ITERATIONS, "counter"), 1);
+    tags.table.recorder.observe(tags.slotOf(TAGGED_DURATION, "trend"), endMs - this.#startMs);
+  }
+
+  #countInterrupted(): void {
+    this.#seat.session.interrupt();
+    this.#seat.scope.script.counts.iterationsInterrupted++;
+  }
+
+  #end(endMs: number): void {
+    if (this.#state === "ended") return;
+    this.#state = "ended";
+    this.#seat.scope.script.counts.vusActive--;
+    this.#onEnd(this, endMs);
+  }
+}

@@ -1,0 +1,30 @@
+// Loads the script of a plan from the files of its run.
+
+import { NO_INPUTS, type RunResources } from "../../../engine/base/resources.ts";
+import type { Plan } from "../../../plan/types.ts";
+import type { Bundle } from "./contract.ts";
+import { Script } from "./vu/script.ts";
+
+export const NO_RESOURCES: RunResources = { ...NO_INPUTS, log() {}, abort() {} };
+
+/** The scenarios of a run have the same resources in one thread, and so share one script. */
+const loaded = new WeakMap<RunResources, Script>();
+
+export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Script {
+  let script = loaded.get(resources);
+  if (script === undefined) loaded.set(resources, (script = load(plan, resources)));
+  return script;
+}
+
+function load(plan: Plan, resources: RunResources): Script {
+  const { bundle, env, options } = plan.script!;
+  const readFile = (path: string): Uint8Array => {
+    if (Object.hasOwn(resources.files, path)) return new Uint8Array(resources.files[path]!);
+    throw new Error(
+      `open() cannot read "${path}", because the init code did not open it when the script was published, so it ` +
+        "was not sent to the agents. What a script opens must not depend on __VU.",
+    );
+  };
+  const code = JSON.parse(Buffer.from(readFile(bundle)).toString()) as Bundle;
+  return new Script({ bundle: code, env, options, isInspected: false, resources, readFile });
+}

@@ -1,0 +1,173 @@
+// The module `k6/execution`. Ids and iteration numbers are those of the whole swarm, and `instance` is one load thread.
+
+import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
+import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
+import type { Plan, Scenario } from "../../../../plan/types.ts";
+import { asK6Writes, derivedOptions } from "../../plan/options.ts";
+import { METADATA } from "../vu/metadata.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { Script } from "../vu/script.ts";
+import { tagValueOf } from "../vu/tags.ts";
+import type { Vu } from "../vu/vu.ts";
+import { deepFrozen } from "./data.ts";
+
+/** Returns an object with an enumerable getter for each reader. All such objects of one kind share their getters. */
+function viewOf(readers: Readonly<Record<string, (vu: Vu) => unknown>>): (vu: Vu) => object {
+  const owners = new WeakMap<object, Vu>();
+  const descriptors: PropertyDescriptorMap = {};
+  for (const [name, read] of Object.entries(readers)) {
+    descriptors[name] = {
+      enumerable: true,
+      get(this: object): unknown {
+        return read(owners.get(this)!);
+      },
+    };
+  }
+  return (vu) => {
+    const view = Object.defineProperties({}, descriptors);
+    owners.set(view, vu);
+    return view;
+  };
+}
+
+function scopeOf(vu: Vu, subject: string): Scope {
+  if (vu.scope === null) throw new Error(`getting ${subject} in the init context is not supported`);
+  return vu.scope;
+}
+
+function scenarioOf(vu: Vu): Scenario {
+  const scenario = vu.scope?.scenario ?? null;
+  if (scenario === null) throw new Error("getting scenario information outside of the VU context is not supported");
+  return scenario;
+}
+
+const startTimeOf = (vu: Vu): number => Math.floor(scenarioOf(vu).startTimeMs + vu.scope!.startAtMs);
+const iterationInTestOf = (vu: Vu): number => (scenarioOf(vu), vu.iterationInTest);
+
+/** The progress of a fixed number of iterations is estimated from the number of the current one. */
+function progressOf(vu: Vu): number {
+  const { executor } = scenarioOf(vu);
+  if (executor.kind === "shared-iterations") return vu.iterationInTest / executor.iterations;
+  if (executor.kind === "per-vu-iterations") return vu.iterationInTest / (executor.iterations * executor.vus);
+  return Math.min(1, Math.max(0, (vu.scope!.swarmNowMs() - startTimeOf(vu)) / executorDurationMs(executor)));
+}
+
+const scenarioView = viewOf({
+  name: (vu) => scenarioOf(vu).name,
+  executor: (vu) => scenarioOf(vu).executor.kind,
+  startTime: startTimeOf,
+  progress: progressOf,
+  iterationInInstance: iterationInTestOf,
+  iterationInTest: iterationInTestOf,
+});
+
+const countsOf = (vu: Vu): Script["counts"] => scopeOf(vu, "instance information").script.counts;
+
+/** Returns the most VUs that the scenarios need at one time, without those that an arrival rate adds on demand. */
+function preparedVusOf({ scenarios, script }: Plan): number {
+  const written = script!.options["scenarios"] as Record<string, { preAllocatedVUs?: number }> | undefined;
+  const sizeOf = ({ name, executor }: Scenario): number => written?.[name]?.preAllocatedVUs ?? plannedVus(executor);
+  const runsAt = ({ startTimeMs, executor, gracefulStopMs }: Scenario, atMs: number): boolean =>
+    startTimeMs <= atMs && atMs < startTimeMs + executorDurationMs(executor) + gracefulStopMs;
+  const totalAt = ({ startTimeMs }: Scenario): number =>
+    scenarios.reduce((total, each) => total + (runsAt(each, startTimeMs) ? sizeOf(each) : 0), 0);
+  return Math.max(...scenarios.map(totalAt));
+}
+
+const instanceView = viewOf({
+  currentTestRunDuration: (vu) => scopeOf(vu, "instance information").swarmNowMs() - vu.scope!.startAtMs,
+  iterationsCompleted: (vu) => countsOf(vu).iterationsCompleted,
+  iterationsInterrupted: (vu) => countsOf(vu).iterationsInterrupted,
+  vusActive: (vu) => countsOf(vu).vusActive,
+  // k6 initialises all planned VUs before setup, so scripts create or divide their data by this number.
+  vusInitialized: (vu) => Math.max(countsOf(vu).vusInitialized, preparedVusOf(vu.scope!.plan)),
+});
+
+const active = (vu: Vu): Vu => (scopeOf(vu, "VU information"), vu);
+
+const vuView = viewOf({
+  idInInstance: (vu) => active(vu).id,
+  idInTest: (vu) => active(vu).id,
+  iterationInInstance: (vu) => Math.max(0, active(vu).iteration),
+  iterationInScenario: (vu) => Math.max(0, active(vu).iteration),
+  tags: (vu) => metricsOf(vu).tags,
+  metrics: metricsOf,
+});
+
+const testView = viewOf({
+  abort: (vu) => (message?: unknown) => {
+    throw vu.halt({ kind: "aborted", text: withMessage("test aborted", message) });
+  },
+  fail: (vu) => (message?: unknown) => {
+    const text = withMessage("test marked as failed", message);
+    if (vu.scope === null) throw new Error("execution.test.fail() called outside of VU context");
+    vu.scope.failures.unsent("test_fail", text);
+    vu.log("error", text);
+  },
+  options: (vu) => optionsOf(scopeOf(vu, "test options").script),
+});
+
+export function executionModule(vu: Vu): object {
+  return { instance: instanceView(vu), scenario: scenarioView(vu), test: testView(vu), vu: vuView(vu) };
+}
+
+function withMessage(text: string, message: unknown): string {
+  return message === undefined ? text : `${text}: ${String(message)}`;
+}
+
+const frozenOptions = new WeakMap<Script, object>();
+
+/** As in k6, the shortcuts for one scenario are left out, because `scenarios` has what they stand for. */
+function optionsOf(script: Script): object {
+  if (!frozenOptions.has(script)) {
+    const {
+      vus: _vus,
+      iterations: _iterations,
+      duration: _duration,
+      stages: _stages,
+      ...rest
+    } = asK6Writes(derivedOptions(script.source.options));
+    frozenOptions.set(script, deepFrozen(structuredClone(rest)));
+  }
+  return frozenOptions.get(script)!;
+}
+
+const metrics = new WeakMap<Vu, { readonly tags: object; readonly metadata: object }>();
+
+/** Only the outputs of single samples show metadata. */
+function metricsOf(vu: Vu): { readonly tags: object; readonly metadata: object } {
+  if (!metrics.has(active(vu))) {
+    const metadata = new Proxy<Record<string, string>>(
+      {},
+      { set: (values, name, value) => Reflect.set(values, name, tagValueOf(String(name), value)) },
+    );
+    METADATA.set(vu, metadata);
+    metrics.set(vu, { tags: tagsOf(vu), metadata });
+  }
+  return metrics.get(vu)!;
+}
+
+/** The values are kept here as they were set, because a set of tags may have masked or folded them. */
+function tagsOf(vu: Vu): object {
+  const values: Record<string, string> = Object.fromEntries(
+    vu.scope!.tags.tags.map(({ name, value }) => [name, value]),
+  );
+  Object.defineProperty(values, "group", { enumerable: true, configurable: true, get: () => vu.group });
+  const set = (name: string, value: string): true => {
+    if (name === "group") vu.enterGroup(value);
+    else vu.tags = vu.tags!.with(name, value);
+    return true;
+  };
+  return new Proxy(values, {
+    set(_, key, value): boolean {
+      const name = String(key);
+      const text = tagValueOf(name, value);
+      if (name !== "group") values[name] = text;
+      return set(name, text);
+    },
+    deleteProperty(_, key): boolean {
+      if (key !== "group") delete values[String(key)];
+      return set(String(key), "");
+    },
+  });
+}

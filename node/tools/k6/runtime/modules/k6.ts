@@ -1,0 +1,113 @@
+// The module `k6`: check, fail, group, randomSeed and sleep.
+
+import { monotonicMs } from "../../../../engine/base/clock.ts";
+import { GROUP_DURATION } from "../../../../metrics/series/series.ts";
+import { andThen, isAsyncFunction, isSuspended, suspend } from "../contract.ts";
+import { Response } from "../http/response.ts";
+import { ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";
+import type { TagSet } from "../vu/tags.ts";
+import type { Vu } from "../vu/vu.ts";
+import { seededRandom, warmUp } from "./seeded-random.ts";
+
+type Checks = Readonly<Record<string, unknown>>;
+
+export function k6Module(vu: Vu): object {
+  let zeroSleeps = 0;
+  if (vu.script.mentions("randomSeed")) warmUp();
+  return {
+    check(value: unknown, checks: unknown, tags?: unknown): unknown {
+      const current = vu.tagsFor("Using check()");
+      if (checks === undefined || checks === null) throw new TypeError("no checks provided to `check`");
+      return runChecks(value, checks as Checks, Object.keys(checks), 0, current.withAll(tags), true);
+    },
+    fail,
+    group: (name: unknown, callback: unknown): unknown => group(vu, String(name), callback),
+    randomSeed(seed: unknown): void {
+      vu.globals.Math = Object.create(Math, { random: { value: seededRandom(Number(seed)), writable: true } });
+    },
+    sleep(seconds: unknown): unknown {
+      const delayMs = Number(seconds) * 1000;
+      if (delayMs > 0) vu.session?.think(delayMs);
+      if (delayMs > 0 && vu.scope?.skipsThinking !== true) return suspend(vu.loop.sleep(delayMs));
+      return ++zeroSleeps % ZERO_SLEEPS_PER_YIELD === 0 ? suspend(vu.loop.sleep(0)) : undefined;
+    },
+  };
+}
+
+function fail(message: unknown = ""): never {
+  throw new Error(String(message));
+}
+
+/** Runs the checks from position `from` on. A check that throws has failed, and the later ones do not run. */
+function runChecks(value: unknown, checks: Checks, names: string[], from: number, tags: TagSet, ok: boolean): unknown {
+  for (let i = from; i < names.length; i++) {
+    const name = names[i]!;
+    const check = checks[name];
+    const slot = tags.knownCheckSlot(name) ?? newCheckSlot(tags, name, check);
+    let result = check;
+    try {
+      if (typeof check === "function") result = check(value);
+    } catch (error) {
+      record(tags, slot, name, value, false);
+      throw error;
+    }
+    if (isSuspended(result)) return continueChecks(result, slot, value, checks, names, i, tags, ok);
+    if (!record(tags, slot, name, value, result)) ok = false;
+  }
+  return ok;
+}
+
+/** This is apart from `runChecks`, whose variables would otherwise be allocated for the closures on every call. */
+function continueChecks(suspended: unknown, slot: number, ...state: Parameters<typeof runChecks>): unknown {
+  const [value, checks, names, at, tags, ok] = state;
+  return andThen(
+    suspended,
+    (result) => runChecks(value, checks, names, at + 1, tags, record(tags, slot, names[at]!, value, result) && ok),
+    (error) => {
+      record(tags, slot, names[at]!, value, false);
+      throw error;
+    },
+  );
+}
+
+const NO_ASYNC_CHECK = "the built-in check() does not support async functions as arguments";
+
+function newCheckSlot(tags: TagSet, name: string, check: unknown): number {
+  if (name.includes("::")) throw new Error("group and check names may not contain '::'");
+  if (isAsyncFunction(check)) throw new Error(NO_ASYNC_CHECK);
+  return tags.addCheckSlot(name);
+}
+
+function record(tags: TagSet, slot: number, name: string, value: unknown, result: unknown): boolean {
+  const passed = Boolean(result);
+  tags.table.recorder.hit(slot, passed);
+  tags.table.observer?.onCheck(name, passed, null);
+  if (!passed) Response.explainFailedCheck(value, name);
+  return passed;
+}
+
+function group(vu: Vu, name: string, callback: unknown): unknown {
+  vu.tagsFor("Using group()");
+  if (typeof callback !== "function") throw new TypeError("group() requires a callback as a second argument");
+  if (isAsyncFunction(callback)) throw new Error("group() does not support async functions as arguments");
+  if (name.includes("::")) throw new Error("group and check names may not contain '::'");
+  const outer = vu.group;
+  vu.enterGroup(`${outer}::${name}`);
+  const startMs = monotonicMs();
+  const leave = (result: unknown): unknown => {
+    const tags = vu.tagsFor("Using group()");
+    tags.table.recorder.observe(tags.slotOf(GROUP_DURATION, "trend"), monotonicMs() - startMs);
+    vu.enterGroup(outer);
+    return result;
+  };
+  const rethrow = (error: unknown): never => {
+    throw leave(error);
+  };
+  let result: unknown;
+  try {
+    result = callback();
+  } catch (error) {
+    rethrow(error);
+  }
+  return andThen(result, leave, rethrow);
+}

@@ -1,0 +1,96 @@
+// Runs the functions of a script that are called once for a whole run: `setup`, `teardown` and `handleSummary`.
+
+import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
+import { monotonicMs } from "../../../engine/base/clock.ts";
+import type { Phase, PhaseResult } from "../../../engine/base/resources.ts";
+import { MAX_SETUP_DATA_BYTES } from "../../../engine/limits.ts";
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { Session } from "../../../engine/session/session.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { BUILTINS } from "./builtins.ts";
+import { scriptOf } from "./load-script.ts";
+import { Scope } from "./vu/scope.ts";
+import type { Script } from "./vu/script.ts";
+import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
+
+/**
+ * Runs `setup` or `teardown` in a VU of its own. It never rejects, and the caller enforces the timeout. The series are
+ * recorded in `context.arena`.
+ */
+export async function runScriptPhase(
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
+): Promise<Omit<PhaseResult, "series">> {
+  try {
+    const script = scriptOf(plan, context.resources);
+    const data = phase === "teardown" ? script.setupData() : undefined;
+    const outcome = await callOnce(script, new Scope(script, plan, context, null, phase), phase, data);
+    if (outcome.kind !== "returned")
+      return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
+    return { outcome: "passed", data: phase === "setup" ? fitted(jsonOf(outcome.result, script)) : null, error: "" };
+  } catch (error) {
+    return { outcome: "failed", data: null, error: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+/**
+ * Calls `handleSummary` with `data` in k6's shape, and returns the content of each file, `stdout` and `stderr`. Its
+ * exception is thrown as by `inspectScript`.
+ */
+export async function callHandleSummary(
+  plan: Plan,
+  context: SessionContext,
+  data: unknown,
+): Promise<Record<string, string | Uint8Array>> {
+  const script = scriptOf(plan, context.resources);
+  const scope = new Scope(script, plan, context, null, "handleSummary");
+  const outcome = await callOnce(script, scope, "handleSummary", data);
+  if (outcome.kind === "refused") throw new Error(`${outcome.text}, or on a swarm with LOADSWARM_ALLOW_TARGET`);
+  if (outcome.kind !== "returned") throw new Error(outcome.text);
+  const { result } = outcome;
+  if (result === undefined || result === null) return {};
+  if (typeof result !== "object") throw new Error("handleSummary() must return an object whose keys are file names.");
+  return Object.fromEntries(Object.entries(result).map(([name, content]) => [name, contentOf(name, content)]));
+}
+
+/** Runs the init code as VU 0, and then the function if the script exports it. */
+async function callOnce(script: Script, scope: Scope, name: string, argument: unknown): Promise<Outcome> {
+  const vu = new Vu(script, 0, BUILTINS);
+  const init = await outcomeOf((listener) => vu.init(listener));
+  if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
+  vu.activate(scope, new Session(scope.context, 0));
+  // The session needs a start for a refusal. The ledger of a phase is never read.
+  vu.session?.begin(null, monotonicMs());
+  const outcome = await outcomeOf((listener) =>
+    vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
+  );
+  vu.session?.abortCalls();
+  return outcome;
+}
+
+function jsonOf(result: unknown, script: Script): string | null {
+  try {
+    return JSON.stringify(result) ?? null;
+  } catch (error) {
+    throw new Error(`The result of setup() must be plain data. ${script.describe(error)}`, { cause: error });
+  }
+}
+
+function fitted(json: string | null): string | null {
+  const sizeBytes = Buffer.byteLength(json ?? "");
+  if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;
+  const text = sizeBytes <= MAX_UNPACKED_BYTES ? packed(json) : json;
+  if (text.length <= MAX_SETUP_DATA_BYTES) return text;
+  throw new Error(
+    `the result of setup is ${sizeBytes} bytes as JSON, and the limit is ${MAX_SETUP_DATA_BYTES}, or up to ` +
+      `${MAX_UNPACKED_BYTES} if compression brings it below that; keep large data in a file`,
+  );
+}
+
+function contentOf(name: string, content: unknown): string | Uint8Array {
+  if (typeof content === "string") return content;
+  if (content instanceof ArrayBuffer) return new Uint8Array(content);
+  if (content instanceof Uint8Array) return content;
+  throw new Error(`handleSummary() must give a string or an ArrayBuffer for "${name}". Use JSON.stringify() for data.`);
+}

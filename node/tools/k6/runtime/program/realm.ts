@@ -1,0 +1,58 @@
+// Evaluates a bundle so that it reaches the standard objects of JavaScript and nothing else of this process.
+
+import { compileFunction } from "node:vm";
+import { hardenRealm } from "../../../../engine/javascript/hardening.ts";
+import type { VuHost } from "../contract.ts";
+import { codeMakersOf, scopeOf } from "./generated-code.ts";
+import { dropLocales } from "./locale.ts";
+
+const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
+  EvalError Float32Array Float64Array Infinity Int16Array Int32Array Int8Array Iterator JSON Map Math NaN Number Object
+  Promise Proxy RangeError ReferenceError Reflect RegExp Set String Symbol SyntaxError TypeError URIError Uint16Array
+  Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakSet decodeURI decodeURIComponent encodeURI encodeURIComponent
+  escape isFinite isNaN parseFloat parseInt undefined unescape`.split(/\s+/);
+
+const STANDARD_OBJECTS = Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)]));
+
+/** The VU that began last. There is no other while the publisher runs the init code, or `handleSummary` runs. */
+export const latest: { host: Pick<VuHost, "globals" | "findings"> } = { host: { globals: {} } };
+
+/** A VU that may make code in an iteration has its own `Function` and `eval`. These serve all other uses. */
+const SHARED_MAKERS = codeMakersOf(() => latest.host, STANDARD_OBJECTS);
+
+/** The global names that JavaScript defines. All VUs of a thread share their values. */
+export const STANDARD: Readonly<Record<string, unknown>> = Object.freeze({
+  __proto__: null,
+  ...STANDARD_OBJECTS,
+  ...SHARED_MAKERS,
+});
+
+/** The compiler lets only its own libraries see the classes for URLs, since they are not global in k6. */
+const OUTERMOST_NAMES: Readonly<Record<string, unknown>> = { __proto__: null, ...STANDARD, URL, URLSearchParams };
+
+/** Claims every name, so that no lookup goes on to the real global object, whatever the bundle contains. */
+const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
+  has: () => true,
+  get: (_, name) => (typeof name === "string" ? OUTERMOST_NAMES[name] : undefined),
+  set(_, name): never {
+    throw new ReferenceError(`${String(name)} is not defined`);
+  },
+  defineProperty: () => false,
+  setPrototypeOf: () => false,
+  preventExtensions: () => false,
+});
+
+/**
+ * Returns a function that runs `code` as the body of a strict function, and returns its result. Free names are looked
+ * up in `globals` first, if there are any. Stack traces call the code `filename`.
+ */
+export function evaluator(code: string, filename: string): (globals?: Record<string, unknown>) => unknown {
+  hardenRealm();
+  dropLocales();
+  const body = `"use strict";\n${code}\n`;
+  // The body must parse on its own, or it could close the function around it and continue outside of the scope.
+  compileFunction(body, [], { filename, lineOffset: -1 });
+  const enclosed = `with (scope) return function () {${body}};`;
+  const enclose = compileFunction(enclosed, ["scope"], { filename, lineOffset: -1 });
+  return (globals) => enclose(globals === undefined ? OUTERMOST_SCOPE : scopeOf(globals, OUTERMOST_NAMES))();
+}

@@ -1,0 +1,79 @@
+// Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
+
+import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
+import { reservedTags } from "../../../engine/session/keys.ts";
+import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
+import { Session } from "../../../engine/session/session.ts";
+import { VUS_MOVED } from "../../../metrics/series/series.ts";
+import { vuIdsOf } from "../../../plan/schedule/vu-ids.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { BUILTINS } from "./builtins.ts";
+import { clientOf } from "./http/client.ts";
+import { ScriptIteration, type Seat } from "./iteration.ts";
+import { scriptOf } from "./load-script.ts";
+import { Scope } from "./vu/scope.ts";
+import { Vu } from "./vu/vu.ts";
+
+export class ScriptRunner implements Runner {
+  readonly #scope: Scope;
+  readonly #vuIdOf: (vu: number) => number;
+  readonly #seats = new Map<number, Seat>();
+
+  /**
+   * Runs the scenario `context.scenario` of a plan with a script. `context.resources` must have the plan's files. With
+   * `skipsThinking`, `sleep` takes no time.
+   */
+  constructor(plan: Plan, context: SessionContext, skipsThinking = false) {
+    const scenario = plan.scenarios[context.scenario]!;
+    const script = scriptOf(plan, context.resources);
+    this.#scope = new Scope(script, plan, context, scenario, scenario.exec ?? "default");
+    this.#scope.skipsThinking = skipsThinking;
+    this.#vuIdOf = vuIdsOf(plan, context.scenario);
+    clientOf(this.#scope);
+    this.#prepare();
+  }
+
+  iterationOf(k: number, vu: number, _row: number, onEnd: OnEnded): Iteration {
+    return new ScriptIteration(this.#seats.get(vu) ?? this.#seat(vu), k, onEnd);
+  }
+
+  release(vus: readonly number[], haveMoved: boolean): void {
+    const { context, scenario, script } = this.#scope;
+    const initialised = vus.filter((vu) => (this.#seats.get(vu)?.vu ?? null) !== null).length;
+    for (const vu of vus) this.#seats.delete(vu);
+    script.counts.vusInitialized -= initialised;
+    if (haveMoved && initialised > 0) {
+      const { series } = context.arena;
+      const key = { metric: VUS_MOVED, tags: reservedTags({ scenario: scenario!.name }) };
+      series.add(series.intern(key, "counter"), initialised);
+    }
+    context.protocols.forget(scenarioKeyOf(context), vus);
+  }
+
+  /**
+   * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
+   * The publisher has shown its output, and each VU reports its exceptions.
+   */
+  #prepare(): void {
+    const { script } = this.#scope;
+    if (script.isPrepared) return;
+    script.isPrepared = true;
+    const vu = new Vu(script, 0, BUILTINS);
+    vu.isMuted = true;
+    vu.init({ onOutcome() {} });
+  }
+
+  #seat(vu: number): Seat {
+    const scope = this.#scope;
+    const seat: Seat = {
+      scope,
+      session: new Session(scope.context, vu),
+      minDurationMs: scope.skipsThinking ? 0 : scope.script.options.minIterationDurationMs,
+      vu: null,
+      data: undefined,
+      createVu: () => new Vu(scope.script, this.#vuIdOf(vu), BUILTINS),
+    };
+    this.#seats.set(vu, seat);
+    return seat;
+  }
+}

@@ -1,0 +1,27 @@
+// Holds k6's metadata of a VU, which samples carry beside their tags.
+
+import type { Sampler } from "../../../../engine/recording/sampler.ts";
+import { pairsOf } from "../../../../metrics/samples/sample.ts";
+
+/** These are the parts of a VU that metadata is made of. */
+interface Source {
+  readonly id: number;
+  readonly iteration: number;
+  readonly tags: { readonly table: { readonly recorder: { mask(text: string): string } } } | null;
+}
+
+/** This is `exec.vu.metrics.metadata` of the VUs that have used it. */
+export const METADATA = new WeakMap<object, Record<string, string>>();
+
+/** Returns the metadata as JSON, or an empty text if there is none. As in k6, the system tags `vu` and `iter` are part of it. */
+export function metadataOf(vu: Source, { systemTags }: Sampler): string {
+  const own = METADATA.get(vu);
+  if (own === undefined && !systemTags.has("vu") && !systemTags.has("iter")) return "";
+  const pairs = pairsOf({
+    ...own,
+    ...(systemTags.has("vu") && { vu: vu.id }),
+    ...(systemTags.has("iter") && { iter: Math.max(0, vu.iteration) }),
+  });
+  const masked = pairs.map(([name, value]) => [name, vu.tags?.table.recorder.mask(value) ?? value]);
+  return pairs.length === 0 ? "" : JSON.stringify(masked);
+}

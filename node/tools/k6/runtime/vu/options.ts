@@ -1,0 +1,52 @@
+// Reads those of k6's options that apply inside a VU.
+
+import { readDuration } from "../../../../plan/syntax/units.ts";
+
+export interface VuOptions {
+  readonly batch: number;
+  readonly batchPerHost: number;
+  readonly discardResponseBodies: boolean;
+  readonly freezesEnv: boolean;
+  /** It is `full` for bodies too, any other text for heads alone, and empty for no log. */
+  readonly httpDebug: string;
+  /** This is null if the script leaves the limit at k6's default. */
+  readonly maxRedirects: number | null;
+  readonly minIterationDurationMs: number;
+  readonly noConnectionReuse: boolean;
+  readonly noCookiesReset: boolean;
+  readonly noVUConnectionReuse: boolean;
+  /** With 0, requests are not limited. */
+  readonly rps: number;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly throws: boolean;
+  readonly userAgent: string | null;
+}
+
+/** The publisher has validated the options, so one of the wrong type simply takes its default. */
+export function vuOptionsOf(options: Readonly<Record<string, unknown>>): VuOptions {
+  const { batch, batchPerHost, features, httpDebug, maxRedirects, minIterationDuration, rps, tags, userAgent } =
+    options;
+  const minDuration = readDuration(minIterationDuration);
+  return {
+    batch: limitOf(batch, 20),
+    batchPerHost: limitOf(batchPerHost, 6),
+    discardResponseBodies: options.discardResponseBodies === true,
+    freezesEnv: Array.isArray(features) && features.includes("freeze-env"),
+    httpDebug: typeof httpDebug === "string" ? httpDebug : "",
+    rps: typeof rps === "number" ? rps : 0,
+    maxRedirects: typeof maxRedirects === "number" ? maxRedirects : null,
+    minIterationDurationMs: minDuration.ok ? minDuration.value : 0,
+    noConnectionReuse: options.noConnectionReuse === true,
+    noCookiesReset: options.noCookiesReset === true,
+    noVUConnectionReuse: options.noVUConnectionReuse === true,
+    tags: Object.fromEntries(Object.entries(tags ?? {}).map(([name, value]) => [name, String(value)])),
+    throws: options.throw === true,
+    userAgent: typeof userAgent === "string" ? userAgent : null,
+  };
+}
+
+/** As in k6, a limit of 0 means that there is none. */
+function limitOf(value: unknown, fallback: number): number {
+  if (typeof value !== "number") return fallback;
+  return value > 0 ? value : Number.POSITIVE_INFINITY;
+}

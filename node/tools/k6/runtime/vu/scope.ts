@@ -1,0 +1,72 @@
+// Holds what the VUs of one scenario or phase share within a thread: where they send and record, and their first tags.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import { describeRefusal } from "../../../../engine/base/guard.ts";
+import type { SessionContext } from "../../../../engine/session/context.ts";
+import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
+import { StepFailures } from "../../../../engine/session/failures.ts";
+import { reservedTags } from "../../../../engine/session/keys.ts";
+import { ReadDelays } from "../../../../engine/session/read-delays.ts";
+import { AnyTarget } from "../../../../engine/session/targets.ts";
+import { REFUSED_HOSTS } from "../../../../metrics/series/series.ts";
+import type { Plan, Scenario } from "../../../../plan/types.ts";
+import type { Script } from "./script.ts";
+import { type TagSet, TagTable } from "./tags.ts";
+
+export class Scope {
+  readonly script: Script;
+  readonly plan: Plan;
+  readonly context: SessionContext;
+  /** The scenario is null in `setup`, `teardown` and `handleSummary`. */
+  readonly scenario: Scenario | null;
+  readonly tags: TagSet;
+  /** The run started at this swarm time. */
+  readonly startAtMs: number;
+  /** These are the failures of the exported function itself. */
+  readonly failures: StepFailures;
+  /** If true, each iteration is also recorded with the tags that its VU has at its end. */
+  readonly tagsIterations: boolean;
+  /** If true, `sleep` takes no time. An observer still hears how long it would have taken. */
+  skipsThinking = false;
+  readonly #untagged: TagSet;
+
+  /** `name` is that of the exported function that the VUs call. */
+  constructor(script: Script, plan: Plan, context: SessionContext, scenario: Scenario | null, name: string) {
+    const { series } = context.arena;
+    const table = new TagTable(context, plan.thresholds, script.source.bundle.code);
+    const own = scenario === null ? {} : { ...scenario.tags, scenario: scenario.name };
+    this.script = script;
+    this.plan = plan;
+    this.context = { ...context, targets: new AnyTarget(series), readDelays: new ReadDelays(series) };
+    this.scenario = scenario;
+    this.tags = table.setOf(reservedTags({ ...script.options.tags, ...own }));
+    this.startAtMs = context.timing?.startAtMs ?? Date.now();
+    this.failures = new StepFailures(series, scenario?.name ?? "", name, NO_EVALUATION);
+    const isSelected = table.needsAllTags("iterations") || table.needsAllTags("iteration_duration");
+    this.tagsIterations = isSelected && script.source.bundle.modules.includes("k6/execution");
+    this.#untagged = table.setOf([]);
+  }
+
+  swarmNowMs(): number {
+    return this.context.timing?.clock.nowMs() ?? Date.now();
+  }
+
+  /** Counts and logs an exception, by its message and the innermost place in the user's files. */
+  recordException(description: string): void {
+    const [message, place] = description.split("\n    at ", 2);
+    // A long message is cut, so that it does not push the place out of the reason.
+    const reason =
+      place === undefined ? message! : `${this.context.arena.series.mask(message!).slice(0, 150)} at ${place}`;
+    this.failures.unsent("exception", reason, description);
+    this.script.source.resources.log({ level: "error", text: description });
+  }
+
+  /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
+  recordRefusal(origin: string, refusal: Exchange): string {
+    const { host, text: rest } = describeRefusal(origin, refusal);
+    this.context.arena.series.add(this.#untagged.with("host", host).slotOf(REFUSED_HOSTS, "counter"), 1);
+    const text = `The script sends to ${rest}`;
+    if (this.scenario !== null) this.script.logOnce("error", text);
+    return text;
+  }
+}

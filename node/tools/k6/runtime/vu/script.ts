@@ -1,0 +1,114 @@
+// Holds what all VUs of a script share within one thread: the compiled code, the files and the declared metrics.
+
+import { unpacked } from "../../../../common/packed-json.ts";
+import type { LogLine, RunResources } from "../../../../engine/base/resources.ts";
+import type { CustomMetricType } from "../../../../plan/types.ts";
+import type { Bundle, Findings } from "../contract.ts";
+import { Program } from "../program/program.ts";
+import { MAX_CACHED_ERRORS } from "./limits.ts";
+import { type VuOptions, vuOptionsOf } from "./options.ts";
+
+export interface ScriptSource {
+  readonly bundle: Bundle;
+  readonly env: Readonly<Record<string, string>>;
+  /** These are k6's options by their own names. They are empty while the publisher inspects the script. */
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly resources: RunResources;
+  /** True while the publisher inspects the script. */
+  readonly isInspected: boolean;
+  readonly findings?: Findings;
+  /** Returns the bytes of a file, or throws. */
+  readFile(path: string): Uint8Array;
+}
+
+export interface DeclaredMetric {
+  readonly type: CustomMetricType;
+  readonly isTime: boolean;
+}
+
+/** `k6/execution` shows these counts of one thread as those of its instance. */
+export class InstanceCounts {
+  iterationsCompleted = 0;
+  iterationsInterrupted = 0;
+  vusActive = 0;
+  vusInitialized = 0;
+}
+
+export class Script {
+  readonly source: ScriptSource;
+  readonly program: Program;
+  readonly options: VuOptions;
+  readonly metrics = new Map<string, DeclaredMetric>();
+  readonly sharedArrays = new Map<string, readonly unknown[]>();
+  readonly counts = new InstanceCounts();
+  /** True once the init code has run in this thread. */
+  isPrepared = false;
+  #setupJson: string | null = null;
+  readonly #texts = new Map<string, string>();
+  readonly #mentions = new Map<string, boolean>();
+  readonly #descriptions = new Map<string, string>();
+  readonly #warnings = new Set<string>();
+
+  constructor(source: ScriptSource) {
+    this.source = source;
+    this.program = new Program(source.bundle);
+    this.options = vuOptionsOf(source.options);
+  }
+
+  /**
+   * Returns false if the script cannot reach a global by this name, so that no VU needs to hold one. The compiled code
+   * calls `globals(true)` if the script can see the global object, and with it every name.
+   */
+  mayUse(name: string): boolean {
+    return this.mentions(name) || this.mentions("globals(true)");
+  }
+
+  mentions(word: string): boolean {
+    let isMentioned = this.#mentions.get(word);
+    if (isMentioned === undefined) this.#mentions.set(word, (isMentioned = this.source.bundle.code.includes(word)));
+    return isMentioned;
+  }
+
+  /** Returns a new copy of what setup returned. */
+  setupData(): unknown {
+    this.#setupJson ??= unpacked(this.source.resources.setupData);
+    return this.#setupJson === null ? undefined : JSON.parse(this.#setupJson);
+  }
+
+  /** Returns a file as text. Strings cannot change, so all VUs share one. */
+  textOf(path: string): string {
+    let text = this.#texts.get(path);
+    if (text === undefined) {
+      const bytes = this.source.readFile(path);
+      this.#texts.set(path, (text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString()));
+    }
+    return text;
+  }
+
+  /** Returns the message of something that the script threw, followed by its stack in the user's files. */
+  describe(error: unknown): string {
+    const stack = stackOf(error);
+    let text = stack === null ? undefined : this.#descriptions.get(stack);
+    if (text !== undefined) return text;
+    text = this.program.describe(error);
+    if (this.#descriptions.size >= MAX_CACHED_ERRORS) this.#descriptions.clear();
+    if (stack !== null) this.#descriptions.set(stack, text);
+    return text;
+  }
+
+  /** Logs a line about the script's use of an API, which would be the same in every iteration, only once. */
+  logOnce(level: LogLine["level"], text: string): void {
+    if (this.#warnings.has(text)) return;
+    if (this.#warnings.size < MAX_CACHED_ERRORS) this.#warnings.add(text);
+    this.source.resources.log({ level, text });
+  }
+}
+
+function stackOf(error: unknown): string | null {
+  try {
+    return error instanceof Error && typeof error.stack === "string" ? `${error.message}\n${error.stack}` : null;
+  } catch {
+    // The script's own getter threw.
+    return null;
+  }
+}

@@ -1,0 +1,148 @@
+// Interns sets of tags, so that a request, a check or a metric finds its series by following pointers.
+
+import type { Recorder } from "../../../../engine/recording/recorder.ts";
+import type { SessionContext } from "../../../../engine/session/context.ts";
+import { seriesKey } from "../../../../engine/session/keys.ts";
+import type { Observer } from "../../../../engine/session/observer.ts";
+import type { Operation } from "../../../../engine/session/operation.ts";
+import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/series/series.ts";
+import { maskUrl } from "../../../../plan/syntax/secrets.ts";
+import type { Threshold } from "../../../../plan/types.ts";
+import { MAX_TAG_SETS } from "./limits.ts";
+
+/** Holds the sets of tags of one scenario in one thread. */
+export class TagTable {
+  readonly recorder: Recorder;
+  readonly observer: Observer | null;
+  readonly #code: string;
+  readonly #selected = new Map<string, Set<string>>();
+  readonly #metricsByAllTags: ReadonlySet<string>;
+  readonly #sets = new Map<string, TagSet>();
+  /** This counts the links between sets too, because many values may be masked into one set. */
+  #entries = 0;
+
+  constructor({ arena, observer }: SessionContext, thresholds: readonly Threshold[], code: string) {
+    this.recorder = arena.series;
+    this.observer = observer;
+    this.#code = code;
+    const selecting = thresholds.filter(({ tags }) => Object.keys(tags).some((name) => name !== "scenario"));
+    this.#metricsByAllTags = new Set(selecting.map(({ metric }) => metric));
+    for (const [name, value] of thresholds.flatMap(({ tags }) => Object.entries(tags)))
+      this.#selected.set(name, (this.#selected.get(name) ?? new Set<string>()).add(value));
+  }
+
+  /** True once new values are folded. */
+  get isFull(): boolean {
+    return this.#entries >= MAX_TAG_SETS;
+  }
+
+  /** Counts one more thing to remember. Returns false if even folded sets have filled the table, as made-up names do. */
+  admits(): boolean {
+    return this.#entries++ < 2 * MAX_TAG_SETS;
+  }
+
+  /** Returns true if a threshold selects by this tag. */
+  isSelectedBy(name: string): boolean {
+    return this.#selected.has(name);
+  }
+
+  /** Returns true if a threshold selects this metric by more than its scenario, which is all that the arena keeps of some. */
+  needsAllTags(metric: string): boolean {
+    return this.#metricsByAllTags.has(metric);
+  }
+
+  /**
+   * Returns true for a value that overflow must keep: one that a threshold selects, or the name of a check or group that
+   * stands in the script. Every agent decides this alike, and the script's text bounds the number of such values.
+   */
+  isReserved(name: string, value: string): boolean {
+    if (this.#selected.get(name)?.has(value) === true) return true;
+    if (name !== "check" && name !== "group") return false;
+    return value.split("::").every((part) => /^(?:setup|teardown)$/.test(part) || this.#code.includes(part));
+  }
+
+  tagOf(name: string, value: string): Tag {
+    const isReserved = this.isReserved(name, value);
+    return { name, value: isReserved || !value.includes("://") ? value : maskUrl(value), isReserved };
+  }
+
+  setOf(unsorted: readonly Tag[]): TagSet {
+    const { tags } = seriesKey("", unsorted);
+    const key = JSON.stringify(tags.map(({ name, value }) => [name, value]));
+    const set = this.#sets.get(key) ?? new TagSet(this, tags);
+    if (this.#entries < 2 * MAX_TAG_SETS) this.#sets.set(key, set);
+    return set;
+  }
+}
+
+export class TagSet {
+  readonly table: TagTable;
+  readonly tags: readonly Tag[];
+  /** The requests with these tags are recorded by these operations. */
+  readonly operations: Operation[] = [];
+  #next: Map<string, Map<string, TagSet>> | null = null;
+  #checkSlots: Map<string, number> | null = null;
+  #metricSlots: Map<string, number> | null = null;
+
+  constructor(table: TagTable, tags: readonly Tag[]) {
+    this.table = table;
+    this.tags = tags;
+  }
+
+  get(name: string): string | undefined {
+    return this.tags.find((tag) => tag.name === name)?.value;
+  }
+
+  /** Returns the set with one tag added or replaced. An empty value removes the tag, since selectors treat both alike. */
+  with(name: string, value: string): TagSet {
+    return this.#next?.get(name)?.get(value) ?? this.#link(name, value);
+  }
+
+  /** Adds the tags that a script passed to a request, a check or a metric. */
+  withAll(tags: unknown): TagSet {
+    // oxlint-disable-next-line typescript/no-this-alias
+    let set: TagSet = this;
+    if (tags === undefined || tags === null) return set;
+    for (const name of Object.keys(tags))
+      set = set.with(name, tagValueOf(name, (tags as Record<string, unknown>)[name]));
+    return set;
+  }
+
+  slotOf(metric: string, type: SeriesType): number {
+    const slots = (this.#metricSlots ??= new Map());
+    let slot = slots.get(metric);
+    if (slot === undefined) slots.set(metric, (slot = this.table.recorder.intern(seriesKey(metric, this.tags), type)));
+    return slot;
+  }
+
+  /** Returns the slot of a check that has been recorded with these tags before. */
+  knownCheckSlot(name: string): number | undefined {
+    return this.#checkSlots?.get(name);
+  }
+
+  addCheckSlot(name: string): number {
+    const slot = this.with("check", name).slotOf(CHECKS, "rate");
+    if (!this.table.isFull || this.table.isReserved("check", name)) (this.#checkSlots ??= new Map()).set(name, slot);
+    return slot;
+  }
+
+  #link(name: string, value: string): TagSet {
+    const { table } = this;
+    const isKept = value === "" || value === OTHER || !table.isFull || table.isReserved(name, value);
+    if (!isKept) return this.with(name, OTHER);
+    const others = this.tags.filter((tag) => tag.name !== name);
+    const set = table.setOf(value === "" ? others : [...others, table.tagOf(name, value)]);
+    if (!table.admits()) return set;
+    const byName = (this.#next ??= new Map());
+    byName.set(name, (byName.get(name) ?? new Map<string, TagSet>()).set(value, set));
+    return set;
+  }
+}
+
+export function tagValueOf(name: string, value: unknown): string {
+  if (typeof value === "string") return value;
+  if (typeof value === "number" || typeof value === "boolean") return String(value);
+  throw new TypeError(
+    `invalid value for metric tag '${name}': only String, Boolean and Number types are accepted as metric tag values`,
+  );
+}

@@ -1,0 +1,186 @@
+// A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
+
+import type { Sampler } from "../../../../engine/recording/sampler.ts";
+import type { Session } from "../../../../engine/session/session.ts";
+import { CookieJar } from "../../../../protocols/http/cookies.ts";
+import type { Findings, VuHost } from "../contract.ts";
+import type { Instance } from "../program/program.ts";
+import { CANCELLED, EventLoop, type LoopOwner } from "./event-loop.ts";
+import { metadataOf } from "./metadata.ts";
+import type { Scope } from "./scope.ts";
+import type { Script } from "./script.ts";
+import type { TagSet } from "./tags.ts";
+
+/** How the init code, an iteration or a phase has ended. */
+export type Outcome =
+  | { readonly kind: "returned"; readonly result: unknown }
+  /** The text describes an exception, with its place in the user's files. */
+  | { readonly kind: "threw"; readonly text: string }
+  /** The whole run must stop. The text is the reason. */
+  | { readonly kind: "aborted"; readonly text: string }
+  /** The allow-list refused a host, and the session has counted the iteration as dropped. */
+  | { readonly kind: "refused"; readonly text: string };
+
+export interface Listener {
+  onOutcome(outcome: Outcome): void;
+}
+
+/** Builds the parts of a VU's world that are defined above this folder. */
+export interface Builtins {
+  moduleOf(specifier: string, vu: Vu): Record<string, unknown>;
+  addGlobals(vu: Vu): void;
+}
+
+const RETURNED: Outcome = { kind: "returned", result: undefined };
+
+export class Vu implements VuHost, LoopOwner {
+  readonly script: Script;
+  /** This is `__VU`. It is 0 for the VUs that inspect the script and run its phases. */
+  readonly id: number;
+  readonly globals: Record<string, unknown>;
+  readonly loop: EventLoop;
+  /** These three are set by `activate`, after the init code. A VU without them can neither send nor record. */
+  scope: Scope | null = null;
+  session: Session | null = null;
+  tags: TagSet | null = null;
+  /** This is the path of the current group, such as `::shop::pay`. */
+  group = "";
+  /** This is `__ITER`, and -1 before the first iteration. */
+  iteration = -1;
+  iterationInTest = -1;
+  isInit = true;
+  /** A muted VU logs nothing. */
+  isMuted = false;
+  /** The jar is null while it is empty. */
+  cookies: CookieJar | null = null;
+  readonly #builtins: Builtins;
+  readonly #instance: Instance;
+  readonly #modules: Record<string, Record<string, unknown>> = {};
+  #listener: Listener | null = null;
+  #sampler: Sampler | null = null;
+
+  constructor(script: Script, id: number, builtins: Builtins) {
+    this.script = script;
+    this.id = id;
+    this.globals = { __VU: id };
+    this.#builtins = builtins;
+    builtins.addGlobals(this);
+    this.#instance = script.program.instantiate(this);
+    this.loop = new EventLoop(this.#instance, this);
+  }
+
+  get exports(): Record<string, unknown> {
+    return this.#instance.exports;
+  }
+
+  get findings(): Findings | undefined {
+    return this.script.source.findings;
+  }
+
+  /** True while the init code, an iteration or a phase is under way. */
+  get isRunning(): boolean {
+    return this.#listener !== null;
+  }
+
+  require(specifier: string): Record<string, unknown> {
+    if (Object.hasOwn(this.#modules, specifier)) return this.#modules[specifier]!;
+    return (this.#modules[specifier] = this.#builtins.moduleOf(specifier, this));
+  }
+
+  /** Runs the init code. The listener may hear of its end before this method returns. */
+  init(listener: Listener): void {
+    this.#listener = listener;
+    this.loop.runInit();
+  }
+
+  /** Ends the init context, and lets the VU send and record. */
+  activate(scope: Scope, session: Session): void {
+    this.isInit = false;
+    this.scope = scope;
+    this.session = session;
+    this.tags = scope.tags;
+    this.#sampler = scope.context.arena.series.sampler;
+    if (this.#sampler !== null) this.#sampler.customMetrics = this.script.metrics;
+    if (this.globals.__ENV !== undefined && this.script.options.freezesEnv)
+      this.globals.__ENV = Object.freeze({ ...this.script.source.env, ...scope.scenario?.env });
+    else if (this.globals.__ENV !== undefined) Object.assign(this.globals.__ENV as object, scope.scenario?.env);
+  }
+
+  /** Calls an exported function in a group. The listener may hear of its end before this method returns. */
+  run(name: string, argument: unknown, group: string, listener: Listener): void {
+    this.#listener = listener;
+    if (!this.script.options.noCookiesReset) this.cookies = null;
+    // An interrupted iteration may have left the VU in a group.
+    if (group !== this.group && this.tags !== null) this.enterGroup(group);
+    const fn = this.exports[name];
+    if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument);
+    else this.onThrown(new TypeError(`The script exports no function "${name}".`));
+  }
+
+  enterGroup(path: string): void {
+    this.group = path;
+    this.tags = this.tags!.with("group", path);
+  }
+
+  /** Returns the current tags, or throws if the script may not record now. `use` names the call for the message. */
+  tagsFor(use: string): TagSet {
+    if (this.#listener === null) throw CANCELLED;
+    if (this.#sampler !== null) this.#sampler.metadata = metadataOf(this, this.#sampler);
+    if (this.tags !== null) return this.tags;
+    throw new Error(`${use} in the init context is not supported`);
+  }
+
+  jar(): CookieJar {
+    return (this.cookies ??= new CookieJar(false));
+  }
+
+  log(level: "debug" | "info" | "warn" | "error", text: string): void {
+    if (!this.isMuted && this.isRunning) this.script.source.resources.log({ level, text });
+  }
+
+  /** Stops the script without telling the listener. The caller ends the calls of the session. */
+  interrupt(): void {
+    this.#listener = null;
+    this.loop.cancel();
+  }
+
+  /** Stops the script, which may be on the stack. Returns the error that unwinds it. */
+  halt(outcome: Outcome): Error {
+    this.loop.cancel();
+    this.#end(outcome);
+    return CANCELLED;
+  }
+
+  unsupported(error: Error): void {
+    this.halt({ kind: "aborted", text: this.script.describe(error) });
+  }
+
+  onDrained(result: unknown): void {
+    this.#end(result === undefined ? RETURNED : { kind: "returned", result });
+  }
+
+  onThrown(error: unknown): void {
+    this.#end({ kind: "threw", text: this.script.describe(error) });
+  }
+
+  onStrayRejection(error: unknown): void {
+    const text = `Uncaught (in promise) ${this.script.describe(error)}`;
+    if (this.scope !== null) this.scope.recordException(text);
+    else if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
+  }
+
+  #end(outcome: Outcome): void {
+    const listener = this.#listener;
+    this.#listener = null;
+    if (this.#sampler !== null) {
+      this.#sampler.metadata = metadataOf(this, this.#sampler);
+      this.#sampler.iterationTags = this.tags!.tags;
+    }
+    listener?.onOutcome(outcome);
+  }
+}
+
+/** Runs the init code or a function of a VU, and resolves with how that ended. */
+export function outcomeOf(start: (listener: Listener) => void): Promise<Outcome> {
+  return new Promise((resolve) => start({ onOutcome: resolve }));
+}

@@ -1,0 +1,262 @@
+// Holds one WebSocket connection of a script for both of k6's modules. It opens the connection through the session,
+// holds messages back while the lease has lapsed, queues what arrives, and records k6's metrics.
+
+import { monotonicMs } from "../../../../engine/base/clock.ts";
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import { errorDetail } from "../../../../engine/base/error-details.ts";
+import type { Waiter } from "../../../../engine/base/gate.ts";
+import type { Caller } from "../../../../engine/session/call.ts";
+import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
+import type { Adopter } from "../../../../protocols/ws/driver.ts";
+import { CODES } from "../../../../protocols/ws/frames.ts";
+import { MAX_UNREAD_MESSAGES } from "../../../../protocols/ws/limits.ts";
+import { failureOf, InvalidRequest } from "../http/errors.ts";
+import { type ParsedUrl, parseUrl } from "../http/url.ts";
+import type { TagSet } from "../vu/tags.ts";
+import type { Vu } from "../vu/vu.ts";
+import { HandshakeOperation } from "./operation.ts";
+import type { SocketParams } from "./params.ts";
+
+export type LinkEvent =
+  | { readonly type: "message"; readonly data: string | ArrayBuffer }
+  | { readonly type: "open" | "ping" | "pong" }
+  | { readonly type: "refused"; readonly error: string }
+  | { readonly type: "closed"; readonly closure: Closure }
+  | { readonly type: "task"; readonly run: () => unknown };
+
+/** This is k6's timeout for the handshake. */
+const HANDSHAKE_TIMEOUT_MS = 60_000;
+/** A target that answers no ping would otherwise make the list of their times grow for ever. */
+const MAX_OPEN_PINGS = 1000;
+const MALFORMED = "malformed ws or wss URL";
+
+export class Link implements Caller, Adopter, Waiter {
+  /** This is the response to the handshake. The module that has read it may drop it. */
+  exchange: Exchange | null = null;
+  /** Once this is true, the link sends and reports nothing. */
+  isEnded = false;
+  readonly #vu: Vu;
+  readonly #onEvent: () => void;
+  readonly #startMs = monotonicMs();
+  readonly #events: LinkEvent[] = [];
+  /** These writes wait for the lease. */
+  readonly #held: (() => void)[] = [];
+  readonly #operation: HandshakeOperation;
+  readonly #url: ParsedUrl | null;
+  #tags: TagSet;
+  #connection: Connection | null = null;
+  #release: (() => void) | null = null;
+  #pings: Map<string, number> | null = null;
+  #pingCount = 0;
+  #isPaused = false;
+
+  /** `onEvent` hears that `next` has something, that the held writes are out, or that the link has ended. */
+  constructor(vu: Vu, url: string, tags: TagSet, onEvent: () => void) {
+    this.#vu = vu;
+    this.#onEvent = onEvent;
+    this.#url = urlOf(url);
+    const name = tags.get("name") ?? this.#url?.name.replace(/^http/, "ws") ?? MALFORMED;
+    const named = tags.with("name", name);
+    this.#operation = HandshakeOperation.of(vu.scope!, named);
+    this.#tags = tags.table.isSelectedBy("url") ? named.with("url", name) : named;
+  }
+
+  get hasEvents(): boolean {
+    return this.#events.length > 0;
+  }
+
+  get isHolding(): boolean {
+    return this.#held.length > 0;
+  }
+
+  get backlogBytes(): number {
+    return this.#connection?.backlogBytes ?? 0;
+  }
+
+  open({ headers, cookies, compresses }: SocketParams, subprotocols: readonly string[]): void {
+    const operation = this.#operation;
+    if (this.#url === null) {
+      operation.recordLoss(errorDetail("other", `not sent: ${MALFORMED}`));
+      return this.#settle({ type: "refused", error: MALFORMED });
+    }
+    const { origin, path } = this.#url;
+    const request = {
+      method: "GET",
+      origin: origin.replace(/^http/, "ws"),
+      path,
+      headers,
+      body: null,
+      timeoutMs: HANDSHAKE_TIMEOUT_MS,
+      keepBody: true,
+      cookies,
+      network: operation.network,
+      message: { awaitsReply: false, settings: { subprotocols, compresses, adopter: this } },
+    };
+    this.#vu.session!.send(operation, request, this, monotonicMs());
+  }
+
+  next(): LinkEvent | undefined {
+    if (this.#isPaused && this.#events.length <= 1) this.#connection!.setPaused((this.#isPaused = false));
+    return this.#events.shift();
+  }
+
+  push(event: LinkEvent): void {
+    if (this.isEnded) return;
+    if (this.#events.push(event) >= MAX_UNREAD_MESSAGES) this.#connection?.setPaused((this.#isPaused = true));
+    this.#onEvent();
+  }
+
+  count(metric: "ws_msgs_sent" | "ws_msgs_received"): void {
+    this.#tags.table.recorder.add(this.#tags.slotOf(metric, "counter"), 1);
+  }
+
+  /** The bytes are copied before this method returns. */
+  send(payload: string | Uint8Array): void {
+    if (this.#mayWrite()) return this.#send(payload);
+    const copy = payload.slice();
+    this.#hold(() => this.#send(copy));
+  }
+
+  ping(): void {
+    if (!this.#mayWrite()) return this.#hold(() => this.#ping());
+    this.#ping();
+  }
+
+  /** Begins the closing handshake after the held writes. */
+  close(code: number, reason: string): void {
+    if (this.isHolding) this.#hold(() => this.#connection!.close(code, reason));
+    else this.#connection!.close(code, reason);
+  }
+
+  resume(): void {
+    for (const write of this.#held.splice(0)) if (this.#connection!.state === "open") write();
+    this.#onEvent();
+  }
+
+  /** Ends the session. A connection that is still open is closed with this code. */
+  end(code: number = CODES.GOING_AWAY): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.#events.length = this.#held.length = 0;
+    this.#vu.session!.context.gate.leave(this);
+    this.#connection?.leave(code);
+    this.#release?.();
+    this.#recordTraffic();
+    this.#observe("ws_session_duration", monotonicMs() - this.#startMs);
+    this.#onEvent();
+  }
+
+  adopt(connection: Connection, release: () => void): void {
+    this.#connection = connection;
+    this.#release = release;
+  }
+
+  onCapture(): void {}
+
+  onDone(_endMs: number, exchange?: Exchange): void {
+    const { status, error } = (this.exchange = exchange!);
+    if (status > 0) this.#tags = this.#tags.with("status", String(status));
+    if (this.#tags.table.isSelectedBy("subproto"))
+      this.#tags = this.#tags.with("subproto", exchange!.header("sec-websocket-protocol") ?? "");
+    if (this.#connection !== null) return this.#settle({ type: "open" });
+    const isAnswered = error === null || status > 0;
+    this.#settle({ type: "refused", error: isAnswered ? "websocket: bad handshake" : failureOf(exchange!).message });
+  }
+
+  /** Only a refusal by the allow-list cuts a script's iteration short. */
+  onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
+    this.isEnded = true;
+    this.#vu.halt({ kind: "refused", text: this.#vu.scope!.recordRefusal(this.#url!.origin, refusal!) });
+  }
+
+  onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void {
+    const data = isBinary ? new Uint8Array(bytes.subarray(from, to)).buffer : bytes.toString("utf8", from, to);
+    this.#recordTraffic();
+    this.push({ type: "message", data });
+  }
+
+  onControl(isPing: boolean, payload: string): void {
+    const sentMs = isPing ? undefined : this.#pings?.get(payload);
+    if (sentMs !== undefined && this.#pings!.delete(payload)) this.#observe("ws_ping", monotonicMs() - sentMs);
+    this.push({ type: isPing ? "ping" : "pong" });
+  }
+
+  onClosed(closure: Closure): void {
+    if (closure.error !== null) this.#operation.recordLoss(closure.error);
+    this.push({ type: "closed", closure });
+  }
+
+  /** A script that tries again and again what fails at once would otherwise never let the thread do anything else. */
+  #settle(event: LinkEvent): void {
+    this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
+    this.#observe("ws_connecting", monotonicMs() - this.#startMs);
+    this.#events.push(event);
+    this.#vu.loop.later(this.#onEvent);
+  }
+
+  #mayWrite(): boolean {
+    return this.#held.length === 0 && this.#vu.session!.context.gate.isOpen();
+  }
+
+  #hold(write: () => void): void {
+    this.#held.push(write);
+    this.#vu.session!.context.gate.wait(this);
+  }
+
+  /** A script may send before it has seen that the server closed. That message goes nowhere, but k6 counts it. */
+  #send(payload: string | Uint8Array): void {
+    this.count("ws_msgs_sent");
+    if (this.#connection!.state !== "open") return;
+    this.#connection!.send(payload, typeof payload === "string");
+    this.#recordTraffic();
+  }
+
+  #ping(): void {
+    if (this.#connection!.state !== "open") return;
+    const id = this.#pingCount++;
+    (this.#pings ??= new Map()).set(String(id), monotonicMs()).delete(String(id - MAX_OPEN_PINGS));
+    this.#connection!.ping(String(id));
+  }
+
+  #observe(metric: string, durationMs: number): void {
+    this.#tags.table.recorder.observe(this.#tags.slotOf(metric, "trend"), durationMs);
+  }
+
+  #recordTraffic(): void {
+    const connection = this.#connection;
+    if (connection === null) return;
+    this.#operation.series.traffic(connection.bytesSent, connection.bytesReceived);
+    connection.bytesSent = connection.bytesReceived = 0;
+  }
+}
+
+/** Returns the URL with the scheme of HTTP, or null if k6 would refuse it. */
+function urlOf(text: string): ParsedUrl | null {
+  if (!/^wss?:\/\//i.test(text)) return null;
+  try {
+    const url = parseUrl(`http${text.slice(2)}`);
+    return url.flaw === null && url.credentials === null ? url : null;
+  } catch (error) {
+    if (error instanceof InvalidRequest) return null;
+    throw error;
+  }
+}
+
+const CODE_NAMES: Readonly<Record<number, string>> = {
+  1002: "protocol error",
+  1003: "unsupported data",
+  1005: "no status",
+  1006: "abnormal closure",
+  1007: "invalid payload data",
+  1008: "policy violation",
+  1009: "message too big",
+  1010: "mandatory extension missing",
+  1011: "internal server error",
+};
+
+/** Returns k6's error text for the end of a connection, or null if that was an ordinary one. */
+export function errorTextOf({ code, reason, error }: Closure): string | null {
+  if (code === CODES.NORMAL || code === CODES.GOING_AWAY) return null;
+  const detail = error === null ? reason : error.kind === "reset" ? "unexpected EOF" : error.reason;
+  return `websocket: close ${code}${code in CODE_NAMES ? ` (${CODE_NAMES[code]})` : ""}${detail && `: ${detail}`}`;
+}

@@ -1,0 +1,48 @@
+// Records the handshakes of a script's WebSocket connections. As in k6, they do not count as HTTP requests.
+
+import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
+import type { ErrorDetail } from "../../../../engine/base/error-details.ts";
+import { type Network, networkOf } from "../../../../engine/base/network.ts";
+import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
+import { StepFailures } from "../../../../engine/session/failures.ts";
+import { Operation } from "../../../../engine/session/operation.ts";
+import { SWITCHING_PROTOCOLS } from "../../../../protocols/ws/handshake.ts";
+import type { Scope } from "../vu/scope.ts";
+import type { TagSet } from "../vu/tags.ts";
+
+const operations = new WeakMap<TagSet, HandshakeOperation>();
+const networks = new WeakMap<Scope, Network | undefined>();
+
+export class HandshakeOperation extends Operation {
+  readonly network: Network | undefined;
+
+  /** The tags include `name`, under which failures are listed. */
+  static of(scope: Scope, tags: TagSet): HandshakeOperation {
+    return operations.getOrInsertComputed(tags, () => new HandshakeOperation(scope, tags));
+  }
+
+  private constructor(scope: Scope, { table, tags }: TagSet) {
+    const { context, scenario, plan, script } = scope;
+    const { value: name, isReserved } = tags.find((tag) => tag.name === "name")!;
+    const failures = new StepFailures(table.recorder, scenario?.name ?? "", name, NO_EVALUATION, isReserved);
+    const driver = context.protocols.driverOf("ws");
+    super({ name, protocol: "ws", driver, evaluation: NO_EVALUATION, context, failures }, tags);
+    this.network = networks.getOrInsertComputed(scope, () => networkOf(plan, script.source.resources));
+  }
+
+  override record(request: PreparedRequest, exchange: Exchange): boolean {
+    const isFailed = exchange.error !== null || exchange.status !== SWITCHING_PROTOCOLS;
+    this.series.traffic(exchange.bytesSent, exchange.bytesReceived);
+    if (isFailed) this.failures.request(request, exchange);
+    return isFailed;
+  }
+
+  override recordUnanswered(bytesSent: number, bytesReceived: number): void {
+    this.series.traffic(bytesSent, bytesReceived);
+  }
+
+  /** Lists a connection that broke, or that could not even be tried, among the failures. */
+  recordLoss({ kind, reason }: ErrorDetail): void {
+    this.failures.unsent(kind, reason);
+  }
+}

@@ -1,0 +1,193 @@
+// The module `k6/websockets`. Its sockets do not block: their events run in the VU's event loop, and the iteration
+// lasts until all of them have closed.
+
+import { CODES } from "../../../../protocols/ws/frames.ts";
+import { andThen } from "../contract.ts";
+import type { Vu } from "../vu/vu.ts";
+import { blobClassOf, bytesOf } from "./blob.ts";
+import { errorTextOf, Link, type LinkEvent } from "./link.ts";
+import { paramsOf } from "./params.ts";
+
+type Listener = (event: object) => unknown;
+type BlobClass = ReturnType<typeof blobClassOf>;
+
+const STATES = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 } as const;
+const EVENTS = ["open", "message", "error", "close", "ping", "pong"] as const;
+const MAX_REASON_BYTES = 123;
+const CANNOT_CLOSE = "Failed to execute 'close' on 'WebSocket'";
+
+export function websocketsModule(vu: Vu): object {
+  const Blob = blobClassOf(vu);
+  class WebSocket extends Socket {
+    constructor(url: unknown, protocols?: unknown, params?: unknown) {
+      super(vu, Blob, url, protocols, params);
+    }
+  }
+  for (const target of [WebSocket, WebSocket.prototype]) Object.assign(target, STATES);
+  return { WebSocket, Blob };
+}
+
+class Socket {
+  readonly url: string;
+  protocol = "";
+  extensions: readonly string[] = [];
+  onopen: unknown = null;
+  onmessage: unknown = null;
+  onerror: unknown = null;
+  onclose: unknown = null;
+  onping: unknown = null;
+  onpong: unknown = null;
+  readonly #vu: Vu;
+  readonly #Blob: BlobClass;
+  readonly #link: Link;
+  readonly #listeners = new Map<string, Listener[]>();
+  /** These are the listeners of the current event that have not been called yet. */
+  readonly #calls: (() => unknown)[] = [];
+  #state: number = STATES.CONNECTING;
+  #binaryType = "blob";
+  /** This closes a socket whose `close` was called while it was connecting. */
+  #closeOnOpen: (() => void) | null = null;
+  #isDispatching = false;
+
+  constructor(vu: Vu, Blob: BlobClass, url: unknown, protocols: unknown, written: unknown) {
+    this.url = checkedUrl(url);
+    const params = paramsOf(vu, written);
+    this.#vu = vu;
+    this.#Blob = Blob;
+    this.#link = new Link(vu, this.url, params.tags, () => this.#link.isEnded || this.#dispatchSoon());
+    vu.loop.hold();
+    this.#link.open(params, [protocols ?? []].flat().map(String));
+    // As in k6, a method still works when it is passed on without its socket.
+    for (const name of ["send", "ping", "close", "addEventListener"] as const)
+      Object.defineProperty(this, name, { value: this[name].bind(this), writable: true, configurable: true });
+  }
+
+  get readyState(): number {
+    return this.#state;
+  }
+
+  get bufferedAmount(): number {
+    return this.#link.backlogBytes;
+  }
+
+  get binaryType(): string {
+    return this.#binaryType;
+  }
+
+  set binaryType(type: string) {
+    if (type !== "blob" && type !== "arraybuffer")
+      throw new Error(`unknown binaryType ${type}, the supported ones are "blob" and "arraybuffer"`);
+    this.#binaryType = type;
+  }
+
+  addEventListener(type: unknown, listener: unknown): void {
+    if (typeof listener !== "function") throw new Error(`handler for event type "${type}" isn't a callable function`);
+    const name = EVENTS.find((each) => each === type);
+    if (name === undefined) this.#vu.script.logOnce("warn", `can't add event handler: unknown event type: ${type}`);
+    else this.#listeners.set(name, [...(this.#listeners.get(name) ?? []), listener as Listener]);
+  }
+
+  send(data: unknown): void {
+    this.#assertOpen();
+    const payload = typeof data === "string" ? data : bytesOf(data);
+    if (payload === undefined) throw new Error(`unsupported send type ${typeof data}`);
+    this.#link.send(payload);
+  }
+
+  /** In this module, k6 counts pings and close frames as sent messages. */
+  ping(): void {
+    this.#assertOpen();
+    this.#link.ping();
+    this.#link.count("ws_msgs_sent");
+  }
+
+  close(written?: unknown, text?: unknown): void {
+    if (this.#state >= STATES.CLOSING || this.#link.isEnded) return;
+    const code = Number(written) | 0 || CODES.NORMAL;
+    const reason = String(text ?? "");
+    if (code < CODES.NORMAL || code > 4999)
+      throw new Error(`InvalidAccessError: ${CANNOT_CLOSE}: The close code must be from 1000 to 4999, but is ${code}`);
+    if (Buffer.byteLength(reason) > MAX_REASON_BYTES)
+      throw new Error(`SyntaxError: ${CANNOT_CLOSE}: The message must not be greater than ${MAX_REASON_BYTES} bytes`);
+    const close = (): void => {
+      this.#link.close(code, reason);
+      this.#link.count("ws_msgs_sent");
+    };
+    if (this.#state === STATES.OPEN) close();
+    else this.#closeOnOpen = close;
+    this.#state = STATES.CLOSING;
+  }
+
+  #assertOpen(): void {
+    if (this.#state !== STATES.OPEN || this.#link.isEnded) throw new Error("InvalidStateError");
+  }
+
+  /** Each listener has a turn of the thread to itself, so the promises that it settles continue before the next. */
+  #dispatchSoon(): void {
+    if (this.#isDispatching || (this.#calls.length === 0 && !this.#link.hasEvents)) return;
+    this.#isDispatching = true;
+    this.#vu.loop.later(() => this.#vu.loop.call(() => this.#dispatch()));
+  }
+
+  #dispatch(): unknown {
+    this.#vu.session!.noteWait();
+    if (this.#calls.length === 0) this.#handle(this.#link.next()!);
+    return andThen(this.#calls.shift()?.(), () => {
+      this.#isDispatching = false;
+      this.#dispatchSoon();
+    });
+  }
+
+  #handle(event: LinkEvent): void {
+    if (event.type === "message") this.#receive(event.data);
+    else if (event.type === "open") this.#open();
+    else if (event.type === "refused") this.#end(event.error, { code: CODES.ABNORMAL, reason: "" });
+    else if (event.type === "closed") {
+      const { code, reason } = event.closure;
+      this.#end(errorTextOf(event.closure), { code, reason });
+    } else this.#emit(event.type, {});
+  }
+
+  #open(): void {
+    const exchange = this.#link.exchange!;
+    this.#link.exchange = null;
+    this.protocol = exchange.header("sec-websocket-protocol") ?? "";
+    this.extensions = exchange.values!("sec-websocket-extensions");
+    if (this.#closeOnOpen !== null) return this.#closeOnOpen();
+    this.#state = STATES.OPEN;
+    this.#emit("open", {});
+  }
+
+  #receive(payload: string | ArrayBuffer): void {
+    if (this.#state !== STATES.OPEN) return;
+    this.#link.count("ws_msgs_received");
+    const data = typeof payload === "string" || this.#binaryType !== "blob" ? payload : new this.#Blob([payload]);
+    this.#emit("message", { data, origin: this.url });
+  }
+
+  #end(error: string | null, fields: object): void {
+    this.#state = STATES.CLOSED;
+    this.#link.end();
+    if (error !== null) this.#emit("error", { error });
+    this.#emit("close", fields);
+    this.#calls.push(() => this.#vu.loop.release());
+  }
+
+  #emit(type: string, fields: object): void {
+    const event = { type, target: this, timestamp: performance.timeOrigin + performance.now(), ...fields };
+    const handler = this[`on${type}` as "onopen"];
+    if (typeof handler === "function") this.#calls.push(() => handler(event));
+    for (const listener of this.#listeners.get(type) ?? []) this.#calls.push(() => listener(event));
+  }
+}
+
+function checkedUrl(written: unknown): string {
+  if (written === undefined) throw new Error("WebSocket requires a url");
+  const url = String(written);
+  const scheme = /^([a-z][a-z\d+.-]*):/i.exec(url)?.[1]!.toLowerCase() ?? "";
+  if (scheme !== "ws" && scheme !== "wss")
+    throw new Error(`WebSocket requires url with scheme ws or wss, but got "${scheme}"`);
+  const fragment = /#(.+)/.exec(url)?.[1];
+  if (fragment !== undefined) throw new Error(`WebSocket requires no url fragment, but got "${fragment}"`);
+  return url;
+}

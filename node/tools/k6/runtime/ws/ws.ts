@@ -1,0 +1,186 @@
+// The module `k6/ws`. Its `connect` blocks the VU, and runs the socket's handlers and timers until the socket closes.
+
+import type { Exchange } from "../../../../engine/base/driver.ts";
+import { CLOSED_ABRUPTLY, type Closure } from "../../../../protocols/ws/connection.ts";
+import { CODES } from "../../../../protocols/ws/frames.ts";
+import { resume, type Steps, suspend } from "../contract.ts";
+import { responseHeadersOf } from "../http/headers.ts";
+import { CANCELLED, Delay } from "../vu/event-loop.ts";
+import type { Vu } from "../vu/vu.ts";
+import { errorTextOf, Link, type LinkEvent } from "./link.ts";
+import { paramsOf, type SocketParams } from "./params.ts";
+
+type Handler = (...args: unknown[]) => unknown;
+
+const CLOSE_SENT = "websocket: close sent";
+
+export function wsModule(vu: Vu): object {
+  return {
+    connect(url: unknown, ...args: unknown[]): unknown {
+      const params = paramsOf(vu, args.length === 2 ? args[0] : null);
+      const setUp = args.at(-1);
+      if (args.length !== 1 && args.length !== 2) throw new Error("invalid number of arguments to ws.connect");
+      if (typeof setUp !== "function") throw new Error("last argument to ws.connect must be a function");
+      return resume(new SocketLoop(vu, String(url), params).run(params, setUp as Handler));
+    },
+  };
+}
+
+/** Any handler may block, so every method that calls one is a generator for `resume`. */
+class SocketLoop {
+  readonly #vu: Vu;
+  readonly #url: string;
+  readonly #link: Link;
+  readonly #handlers = new Map<string, Handler[]>();
+  readonly #delays = new Set<Delay>();
+  #wake: (() => void) | null = null;
+  /** The code is null while the socket is open. */
+  #closeCode: number | null = null;
+
+  constructor(vu: Vu, url: string, { tags }: SocketParams) {
+    this.#vu = vu;
+    this.#url = url;
+    this.#link = new Link(vu, url, tags, () => {
+      if (this.#link.isEnded) for (const delay of this.#delays) delay.cancel();
+      else this.#wake?.();
+      this.#wake = null;
+    });
+  }
+
+  *run(params: SocketParams, setUp: Handler): Steps {
+    const link = this.#link;
+    // The error is made now, because only now does the stack show the script's line.
+    const thrown = this.#vu.script.options.throws ? new Error() : null;
+    link.open(params, []);
+    yield this.#wait();
+    const first = link.next();
+    const { exchange } = link;
+    link.exchange = null;
+    if (first?.type === "refused") {
+      link.end();
+      if (thrown !== null) throw Object.assign(thrown, { message: first.error });
+      return responseOf("", exchange, first.error);
+    }
+    const response = responseOf(this.#url, exchange, "");
+    try {
+      yield setUp(this.#socket());
+      yield* this.#emit("open");
+      while (this.#closeCode === null) {
+        const event = link.next();
+        if (event === undefined) yield this.#wait();
+        else yield* this.#handle(event);
+      }
+      while (link.isHolding) yield this.#wait();
+    } catch (error) {
+      if (!link.isEnded) yield* this.#close(CODES.GOING_AWAY);
+      throw error;
+    } finally {
+      link.end();
+    }
+    return response;
+  }
+
+  /** The promise never settles if the iteration is interrupted, because that ends the link. */
+  #wait(): unknown {
+    if (this.#link.isEnded) throw CANCELLED;
+    return suspend(new Promise<void>((resolve) => (this.#wake = resolve)));
+  }
+
+  *#handle(event: LinkEvent): Steps<void> {
+    this.#vu.loop.markActive();
+    if (event.type === "message") {
+      this.#link.count("ws_msgs_received");
+      yield* this.#emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data);
+    } else if (event.type === "task") yield event.run();
+    else if (event.type === "closed") yield* this.#onClosed(event.closure);
+    else yield* this.#emit(event.type);
+  }
+
+  *#onClosed(closure: Closure): Steps<void> {
+    const { code, reason, error } = closure;
+    // After a reset or an invalid frame, k6 closes as if the script had, and reports that it could not say so.
+    if (error !== null && error !== CLOSED_ABRUPTLY) {
+      yield* this.#emit("error", errorOf(error.kind === "protocol" ? CLOSE_SENT : error.reason));
+      return yield* this.#close(CODES.GOING_AWAY);
+    }
+    const text = errorTextOf(closure);
+    if (text !== null) yield* this.#emit("error", { code, text: reason, ...errorOf(text) });
+    yield* this.#close(code);
+  }
+
+  *#emit(name: string, ...args: unknown[]): Steps<void> {
+    for (const handler of this.#handlers.get(name) ?? []) yield handler(...args);
+  }
+
+  *#close(code: number): Steps<void> {
+    if (this.#closeCode !== null) return;
+    this.#closeCode = code;
+    this.#link.close(code, "");
+    yield* this.#emit("close", code);
+  }
+
+  /** Returns the object that the script gets. It hides the link, which leads to the session. */
+  #socket(): object {
+    const link = this.#link;
+    const whileOpen = (write: () => void): unknown =>
+      this.#closeCode === null ? write() : resume(this.#emit("error", errorOf(CLOSE_SENT)));
+    const send = (payload: string | Uint8Array): unknown => {
+      // As in k6, a message counts even if it cannot be sent.
+      if (this.#closeCode !== null) link.count("ws_msgs_sent");
+      return whileOpen(() => link.send(payload));
+    };
+    return {
+      on: (name: unknown, handler: unknown): void => {
+        if (typeof handler !== "function") return;
+        this.#handlers.set(String(name), [...(this.#handlers.get(String(name)) ?? []), handler as Handler]);
+      },
+      send: (message: unknown) => send(String(message ?? "")),
+      sendBinary(message: unknown): unknown {
+        if (message instanceof ArrayBuffer) return send(new Uint8Array(message));
+        const type = message === undefined || message === null ? message : message.constructor?.name;
+        throw new Error(`expected ArrayBuffer as argument, received: ${type}`);
+      },
+      ping: () => whileOpen(() => link.ping()),
+      setTimeout: (task: unknown, delayMs: unknown) => this.#schedule("setTimeout", task, Number(delayMs)),
+      setInterval: (task: unknown, delayMs: unknown) => this.#schedule("setInterval", task, Number(delayMs)),
+      close: (...args: unknown[]) => resume(this.#close(args.length === 0 ? CODES.GOING_AWAY : Number(args[0]) | 0)),
+    };
+  }
+
+  #schedule(name: "setTimeout" | "setInterval", task: unknown, delayMs: number): void {
+    if (typeof task !== "function") throw new TypeError(`${name}'s callback isn't a callable function`);
+    if (!(delayMs > 0)) throw new Error(`${name} requires a >0 timeout parameter, received ${delayMs.toFixed(2)}`);
+    const link = this.#link;
+    let dueMs = performance.now() + delayMs;
+    const run = (): unknown => {
+      // As with Go's ticker, the ticks keep their rhythm, and those that a slow handler has missed are dropped.
+      dueMs += delayMs * Math.max(1, Math.ceil((performance.now() - dueMs) / delayMs));
+      if (name === "setInterval") arm();
+      return task();
+    };
+    const arm = (): void => {
+      const delay = new Delay(dueMs - performance.now(), () => {
+        this.#delays.delete(delay);
+        link.push({ type: "task", run });
+      });
+      this.#delays.add(delay);
+    };
+    if (this.#closeCode === null) arm();
+  }
+}
+
+function errorOf(text: string): object {
+  return { error: () => text, toString: () => text };
+}
+
+/** As in k6, a response that refuses the upgrade has a status and no error. */
+function responseOf(url: string, exchange: Exchange | null, error: string): object {
+  const status = exchange?.status ?? 0;
+  return {
+    url,
+    status,
+    headers: responseHeadersOf(exchange?.headers?.() ?? []),
+    body: exchange?.body.toString() ?? "",
+    error: status === 0 ? error : "",
+  };
+}

@@ -1,0 +1,96 @@
+// `loadswarm locust` takes Locust's command line, and runs the locustfile on this machine or on a swarm.
+
+import { relative } from "node:path";
+import { parseArgs } from "node:util";
+import { flagSection } from "../../../cli/tool-command/flag-table.ts";
+import { launch } from "../../../cli/tool-command/launch.ts";
+import { type Destination, SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
+import { warn } from "../../../cli/warnings.ts";
+import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { findPython } from "../../../engine/base/find-python.ts";
+import { variablesOf } from "../../../loader/options/checks.ts";
+import { ENV, PYTHON } from "../../../loader/options/source-options.ts";
+import type { OptionSpec } from "../../../loader/options/spec.ts";
+import { INCLUDE } from "../flags.ts";
+import type { Written } from "../loader/inspection.ts";
+import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
+import { LocustMain, type Started } from "./locust-main.ts";
+import { isComplete, Reporter } from "./reporter.ts";
+import { checkOutputs, loadedOf } from "./test-plan.ts";
+
+const OUR_FLAGS: readonly OptionSpec[] = [...SWARM_FLAGS, PYTHON, INCLUDE, ENV];
+
+export async function command(argv: readonly string[], io: Io): Promise<number> {
+  // A worker would wait for its master before Locust has read all options.
+  for (const dest of ["master", "worker"]) if (argv.includes(`--${dest}`)) checkOptions({ [dest]: true }, io);
+  // Python needs these two before the file can say which flags are its own.
+  const early = { python: { type: "string" }, env: { type: "string", multiple: true } } as const;
+  const { values } = parseArgs({ args: [...argv], options: early, strict: false });
+  const python = findPython(typeof values.python === "string" ? values.python : undefined, io.env);
+  const variables = (values.env ?? []).map(String).filter((entry) => /^[A-Za-z_]\w*=/.test(entry));
+  const ourFlags = Object.fromEntries(OUR_FLAGS.map(({ name, type }) => [`--${name}`, type !== "boolean"]));
+  using main = new LocustMain(python, { argv, ourFlags }, { ...io, env: variablesOf({ env: variables }, io.env) });
+  if (argv.includes("--help") || argv.includes("-h")) return await help(main, io);
+  const started = await main.started;
+  if (typeof started === "number") return started;
+  const theirs = new Set(started.ownOptions.map(({ flag }) => flag.slice(2)));
+  const { destination } = await takeSwarmFlags(argv, theirs, io, OUR_FLAGS);
+  return await run(main, started, destination, io);
+}
+
+/** Locust prints its own options first, if it is installed. */
+async function help(main: LocustMain, io: Io): Promise<number> {
+  await main.started.catch(() => io.stdout.write("Usage: loadswarm locust [options of Locust] [UserClass ...]\n"));
+  io.stdout.write(
+    `\n${flagSection(
+      "Options that loadswarm adds",
+      OUR_FLAGS.map(({ short: _unused, ...spec }) => spec),
+    )}`,
+  );
+  io.stdout.write(`\n${flagSection("Options of Locust that do not apply", Object.values(NOT_HONOURED))}`);
+  return EXIT.pass;
+}
+
+async function run(main: LocustMain, started: Started, destination: Destination, given: Io): Promise<number> {
+  const { options, ownOptions, inspection } = started;
+  const { values } = destination;
+  checkOptions(options, given);
+  const isLocal = destination.command === "run";
+  if (isLocal && options.expect_workers !== undefined) warn("--expect-workers has no effect without --to", given);
+  const minAgents = isLocal ? null : (destination.values["min-agents"] ?? options.expect_workers ?? null);
+  const processes = options.processes || 1;
+  const isOneProcess = isLocal && destination.values.agents === 1 && processes === 1;
+  const settings: Written = {
+    ...settingsOf(options, ownOptions, inspection.shape !== null),
+    quitting: isOneProcess,
+    env: variablesOf(values, {}),
+  };
+  const load = async () => loadedOf(inspection, settings, { ...values, "min-agents": minAgents });
+  const source = relative(".", inspection.locustfiles[0]!);
+  if (values["dry-run"]) return launch(destination, source, {}, given, { load });
+  checkOutputs(options, inspection.files, given);
+  // Locust keeps stdout for --json and for what the file prints.
+  const io = values.junit === "-" || values.markdown === "-" ? given : { ...given, stdout: given.stderr };
+  const reporter = new Reporter(main, isOneProcess, io);
+  const workers = isLocal && processes > 1 ? { workers: Math.max(processes, destination.values.workers ?? 1) } : {};
+  if (!isHeadless(options) && isLocal) {
+    const { serveConsole } = await import("./console.ts");
+    return serveConsole(started, settings, { ...destination.values, ...workers }, reporter, io);
+  }
+  if (!isHeadless(options) && !options["autostart"]) {
+    const hint = "Add --headless, or upload the file in the swarm's console, which `loadswarm console --to …` opens.";
+    throw new LoadswarmError("USAGE", "with --to, this command serves no console", hint);
+  }
+  let code: number = EXIT.internal;
+  return launch(destination, source, workers, io, {
+    load,
+    follow: () => ({
+      ...reporter.followOptions,
+      endsWithVerdict: true,
+      afterRun: async (summary) => ((code = await reporter.end()), isComplete(summary)),
+      exitCodeOf: (summary, usual) => (isComplete(summary) ? code : usual),
+      reasonsOf: (summary) => (isComplete(summary) && code !== EXIT.pass ? [`Locust's exit code is ${code}`] : []),
+    }),
+  });
+}

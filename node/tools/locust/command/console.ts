@@ -1,0 +1,167 @@
+// Serves the console in place of Locust's web interface, and follows the runs that its form starts.
+
+import { relative } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { follower } from "../../../cli/follow/follow.ts";
+import type { Invocation } from "../../../cli/invocation.ts";
+import { type LocalSwarm, withLocalSwarm } from "../../../cli/local/local-swarm.ts";
+import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
+import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import type { FilledLocustForm, LocustForm } from "../../../common/locust-form.ts";
+import { findPython } from "../../../engine/base/find-python.ts";
+import { parseOrThrow } from "../../../loader/files/plan-file.ts";
+import type { Loaded } from "../../../loader/load.ts";
+import { LOAD } from "../../../loader/options/source-options.ts";
+import { parseOption } from "../../../loader/options/spec.ts";
+import { startingWith } from "../../../loader/overrides.ts";
+import { isForever } from "../../../plan/syntax/forever.ts";
+import { formatDuration } from "../../../plan/syntax/units.ts";
+import { originOf } from "../loader/hosts.ts";
+import { inspect, type Written } from "../loader/inspection.ts";
+import type { Started } from "./locust-main.ts";
+import { isComplete, type Reporter } from "./reporter.ts";
+import { loadedOf } from "./test-plan.ts";
+
+const DEFAULT_PORT = 8089;
+
+type Values = Invocation<"run">["values"];
+
+/** Resolves to the exit code when the user presses Ctrl-C, or after `--autoquit`. */
+export async function serveConsole(
+  started: Started,
+  settings: Written,
+  values: Values,
+  reporter: Reporter,
+  io: Io,
+): Promise<number> {
+  const { options, inspection } = started;
+  const hosts = inspection.classes.flatMap(({ host }) => originOf(options.host ?? host ?? "") ?? []);
+  const allowed = await allowedTargets({ targets: hosts }, values["allow-target"], io);
+  const runs = new Runs(values, reporter, io);
+  const form = formOf(started);
+  const start = (filled: FilledLocustForm) =>
+    runs.start(() => load(started, filledIn(settings, filled, form), values, io));
+  const served = { api: `127.0.0.1:${options.web_port ?? DEFAULT_PORT}`, locustForm: { form, start } };
+  const quitting = Promise.withResolvers<void>();
+  const undo = io.onInterrupt(() => quitting.resolve());
+  try {
+    await withLocalSwarm(
+      { ...values, "allow-target": allowed, served, python: findPython(values.python, io.env) },
+      true,
+      io,
+      async (swarm) => {
+        runs.swarm = swarm;
+        io.stderr.write(`console: ${swarm.consoleUrl}/\n`);
+        if (options["autostart"]) await runs.start(async () => loadedOf(inspection, settings, values));
+        const { autoquit = -1 } = options;
+        if (autoquit >= 0)
+          void runs.ended.then(() => sleep(1000 * autoquit, null, { ref: false })).then(() => quitting.resolve());
+        await quitting.promise;
+        await runs.ended;
+        return EXIT.pass;
+      },
+    );
+  } finally {
+    undo();
+  }
+  const code = await reporter.end();
+  return runs.incompleteCode ?? code;
+}
+
+/** As in Locust, there is one run at a time, and the reports at the end are about the last. */
+class Runs {
+  swarm: LocalSwarm | null = null;
+  /** Resolves when the latest run has ended. */
+  ended: Promise<void> = Promise.resolve();
+  /** The exit code of the latest run if it did not send its load. */
+  incompleteCode: number | null = null;
+  #isBusy = false;
+  readonly #values: Values;
+  readonly #reporter: Reporter;
+  readonly #io: Io;
+
+  constructor(values: Values, reporter: Reporter, io: Io) {
+    this.#values = values;
+    this.#reporter = reporter;
+    this.#io = io;
+  }
+
+  async start(load: () => Promise<Loaded>): Promise<string> {
+    if (this.#isBusy || this.swarm === null)
+      throw new LoadswarmError("USAGE", "a run of this locustfile is still active", "Stop it under Runs first.");
+    this.#isBusy = true;
+    try {
+      const loaded = await load();
+      const { finish } = await follower(
+        {
+          ...this.#values,
+          ...this.#reporter.followOptions,
+          onInterrupt: "stop",
+          afterRun: async (summary) => isComplete(summary),
+          exitCodeOf: (summary, usual) => (isComplete(summary) ? EXIT.pass : usual),
+        },
+        this.#io,
+      );
+      const source = await this.swarm.start(startingWith(this.#values.agents, loaded), loaded.plan.name, loaded.blobs);
+      this.ended = finish(source)
+        .catch((error: Error) => (this.#io.stderr.write(`loadswarm: ${error.message}\n`), EXIT.internal))
+        .then((code) => {
+          this.incompleteCode = code === EXIT.pass ? null : code;
+          this.#isBusy = false;
+        });
+      return source.run;
+    } catch (error) {
+      this.#isBusy = false;
+      throw error;
+    }
+  }
+}
+
+function formOf({ options, ownOptions, inspection }: Started): LocustForm {
+  const hosts = new Set(inspection.classes.map(({ host }) => host ?? ""));
+  return {
+    files: inspection.locustfiles.map((file) => relative(".", file)),
+    fields: {
+      vus: String(options.num_users ?? 1),
+      "spawn-rate": String(options.spawn_rate ?? options.hatch_rate ?? 1),
+      target: options.host ?? (hosts.size === 1 ? [...hosts][0]! : ""),
+      duration: options.run_time ? formatDuration(1000 * options.run_time) : "",
+    },
+    hasShape: inspection.shape !== null,
+    classes: inspection.classes.map(({ name }) => name),
+    options: ownOptions.filter(({ isInForm }) => isInForm),
+  };
+}
+
+function filledIn(settings: Written, { fields, classes, options }: FilledLocustForm, form: LocustForm): Written {
+  if (classes.length === 0) throw new LoadswarmError("USAGE", "no user class is selected", "Select at least one.");
+  const unknown = Object.keys(options).find((dest) => !form.options.some((option) => option.dest === dest));
+  if (unknown !== undefined) throw new LoadswarmError("USAGE", `the form has no option ${unknown}`, "Reload the page.");
+  const numberOf = (name: keyof typeof fields): number =>
+    parseOption(
+      LOAD.find((spec) => spec.name === name)!,
+      fields[name],
+      `--${name}`,
+      "USAGE",
+    ) as number;
+  const { host: _host, duration: _duration, ...kept } = settings;
+  const hasEnd = fields.duration !== "" && !form.hasShape && !isForever(numberOf("duration"));
+  return {
+    ...kept,
+    ...(fields.target.trim() !== "" && { host: fields.target.trim() }),
+    ...(hasEnd && { duration: formatDuration(numberOf("duration")) }),
+    users: numberOf("vus"),
+    spawnRate: numberOf("spawn-rate"),
+    classes,
+    options: { ...(settings["options"] as object), ...options },
+  };
+}
+
+/** The files are inspected again, because their shape and their classes may depend on what the form says. */
+async function load({ inspection }: Started, settings: Written, values: Values, io: Io): Promise<Loaded> {
+  const file = inspection.locustfiles;
+  const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);
+  const context = { options: values, env: io.env, origin: "user", log: () => {} } as const;
+  return loadedOf(await inspect(file, plan.locust!, process.cwd(), context), settings, values);
+}

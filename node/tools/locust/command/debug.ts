@@ -1,0 +1,82 @@
+// Runs one user of each class of a locustfile for a few tasks, and prints its requests and their responses.
+
+import { dirname, resolve } from "node:path";
+import { bodyLines, type Style } from "../../../cli/debug/body-lines.ts";
+import { messageLines } from "../../../cli/debug/exchange-lines.ts";
+import { NO_MASKING, Secrets } from "../../../cli/debug/secrets.ts";
+import { EXIT } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { printable } from "../../../common/printable.ts";
+import { findPython } from "../../../engine/base/find-python.ts";
+import { type GuardPolicy, networksOf } from "../../../engine/base/guard.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { errorOfFault, type Fault } from "../loader/inspection.ts";
+import { runPythonJob } from "../runtime/python.ts";
+
+/** Locust picks tasks at random, so one would show little. */
+const TASKS = 5;
+/** Waits are skipped, so only a task that never ends takes this long. */
+const TIMEOUT_MS = 600_000;
+
+interface Message {
+  readonly start: string;
+  /** The names and values alternate. */
+  readonly headers: readonly string[];
+  /** The body is in base64. */
+  readonly body: string;
+}
+
+interface Entry {
+  readonly user?: string;
+  readonly name?: string;
+  readonly ms?: number | null;
+  readonly request?: Message;
+  readonly response?: Message | null;
+  readonly error?: string | null;
+}
+
+interface Values {
+  readonly python?: string | null;
+  readonly "show-secrets": boolean;
+  readonly "full-bodies": boolean;
+}
+
+/** Resolves to the exit code. */
+export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values, io: Io): Promise<number> {
+  const locust = plan.locust!;
+  const masking = values["show-secrets"] ? NO_MASKING : new Secrets(plan);
+  const root = locust.cwd.split("/").reduce((folder, part) => (part === "." ? folder : dirname(folder)), resolve());
+  const settings = { ...locust, files: locust.files.map((file) => resolve(root, file)), pythonPath: [] };
+  const result = (await runPythonJob({
+    python: findPython(values.python, io.env),
+    module: "debug_users",
+    cwd: ".",
+    env: { ...io.env, ...locust.env },
+    input: { settings, guard: networksOf(guard), tasks: TASKS },
+    timeoutMs: TIMEOUT_MS,
+    onOutput: (line, _, end) => io.stderr.write(masking.text(line) + end),
+  })) as { entries: Entry[] } | { error: Fault };
+  if ("error" in result) throw errorOfFault(result.error);
+  for (const entry of result.entries)
+    for (const line of linesOf(entry, { masking, hasFullBodies: values["full-bodies"] }))
+      io.stdout.write(`${printable(line)}\n`);
+  return result.entries.some(({ error }) => error) ? EXIT.thresholdsFailed : EXIT.pass;
+}
+
+function linesOf({ user, name, ms, request, response, error }: Entry, style: Style): string[] {
+  if (user !== undefined) return [`user ${user}`, ""];
+  const { masking } = style;
+  const shown = (message: Message | null | undefined, mark: string): string[] => {
+    if (!message) return [];
+    masking.learnHeaders(message.headers);
+    const body = bodyLines(Buffer.from(message.body, "base64"), style);
+    return messageLines(masking.text(message.start), message.headers, body, style).map((line) => `  ${mark} ${line}`);
+  };
+  const exchange = [...shown(request, ">"), ...shown(response, "<")];
+  return [
+    ...(name === undefined ? [] : [masking.text(name) + (typeof ms === "number" ? `: ${ms.toFixed(1)} ms` : "")]),
+    ...exchange,
+    ...(error ? [`  ✗ ${masking.text(String(error))}`] : []),
+    "",
+  ];
+}

@@ -1,0 +1,80 @@
+// Holds the Python process in which Locust's own `main` reads the command line and reports the results (command.py).
+
+import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import type { OwnOption } from "../../../common/locust-form.ts";
+import { MessageProcess, type OnOutput } from "../../../engine/child/process.ts";
+import { errorOfFault, type Fault, type Inspection } from "../loader/inspection.ts";
+import { pythonCommand } from "../runtime/python.ts";
+import type { Options } from "./flags.ts";
+
+/** What Locust knows when it is about to start its runner. */
+export interface Started {
+  readonly options: Options;
+  readonly ownOptions: readonly OwnOption[];
+  readonly inspection: Inspection;
+}
+
+type Message =
+  | ({ readonly type: "loaded" } & Started)
+  | { readonly type: "error"; readonly error: Fault }
+  | { readonly type: "stop" }
+  | { readonly type: "exit"; readonly code: number };
+
+/** Locust ends with exit code 1 if it cannot load a file. */
+class CannotLoad extends LoadswarmError {
+  override get exitCode(): number {
+    return 1;
+  }
+}
+
+export class LocustMain implements Disposable {
+  /** Resolves to the exit code if Locust ends without a run, as it does for `--list` or a wrong flag. */
+  readonly started: Promise<Started | number>;
+  readonly exited: Promise<number>;
+  /** This is called when a listener of the file stops the runner. */
+  onStop: () => void = () => {};
+  readonly #process: MessageProcess<Message>;
+  #isResumed = false;
+
+  constructor(python: string, job: { argv: readonly string[]; ourFlags: Record<string, boolean> }, io: Io) {
+    const started = Promise.withResolvers<Started | number>();
+    let code: number | null = null;
+    const onOutput: OnOutput = (line, stream, end) => void io[stream].write(line + end);
+    const command = pythonCommand({ python, module: "command", cwd: ".", env: io.env });
+    this.#process = new MessageProcess(command, onOutput, (message) => {
+      if (message.type === "loaded") started.resolve(message);
+      else if (message.type === "stop") this.onStop();
+      else if (message.type === "exit") code = message.code;
+      else {
+        const { message: text, hint } = errorOfFault(message.error);
+        started.reject(new CannotLoad("PLAN_INVALID", text, hint));
+      }
+    });
+    this.#process.send(job);
+    this.exited = this.#process.ended.then((why) => {
+      const hint = `Check that ${python} is Python 3.8 or later, and that the file runs under Locust.`;
+      if (code === null) started.reject(new CannotLoad("PLAN_INVALID", `Locust did not start: ${why}`, hint));
+      else started.resolve(code);
+      // Without its reports a run is of no use. Locust also ends if a listener of `init` fails.
+      this.onStop();
+      return code ?? EXIT.internal;
+    });
+    this.started = started.promise;
+  }
+
+  /** Lets `main` go on, which then opens its files and prints its tables. */
+  resume(firesEvents: boolean): void {
+    if (!this.#isResumed) this.send({ firesEvents });
+    this.#isResumed = true;
+  }
+
+  /** A report has all results so far, so it replaces one that Locust has had no time to read. */
+  send(message: Readonly<Record<string, unknown>>): void {
+    this.#process.send(message, message["type"] === "report" ? "report" : undefined);
+  }
+
+  [Symbol.dispose](): void {
+    void this.#process.kill("the command has ended");
+  }
+}

@@ -1,0 +1,79 @@
+// Passes the results of a followed run to Locust's `main`, which reports them, and decides the command's exit code.
+
+import type { FollowOptions } from "../../../cli/follow/follow.ts";
+import { EXIT } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import { exitCode } from "../../../summary/exit-code.ts";
+import type { LocustMain } from "./locust-main.ts";
+
+/**
+ * Returns true if Locust's exit code applies. Locust ends in the same way whether the time was up or a person stopped
+ * it. A file that gives up with a code of its own before any user starts has said why no load was sent.
+ */
+export function isComplete(summary: Summary): boolean {
+  const code = exitCode(summary);
+  if (code === EXIT.rateNotMet) return summary.iterations.started === 0 && Boolean(summary.locust?.exitCode);
+  return code === EXIT.pass || code === EXIT.stoppedByPerson;
+}
+
+export class Reporter {
+  readonly #main: LocustMain;
+  readonly #isOneProcess: boolean;
+  readonly #io: Io;
+
+  /**
+   * If one process runs all users, it fires `quitting` itself, because listeners read what the users have left in the
+   * file's variables. Otherwise `main` fires `init` and `quitting`, as Locust's master does.
+   */
+  constructor(main: LocustMain, isOneProcess: boolean, io: Io) {
+    this.#main = main;
+    this.#isOneProcess = isOneProcess;
+    this.#io = io;
+  }
+
+  /** Locust's tables take the place of the progress display, and its log that of ours. */
+  get followOptions(): Partial<FollowOptions> {
+    const main = this.#main;
+    return {
+      progress: {
+        update() {},
+        untilNextMs: () => 0,
+        note: (text) => void this.#io.stderr.write(`${text}\n`),
+        stop() {},
+      },
+      onLog: (line) => main.send({ type: "log", ...line, agent: this.#isOneProcess ? "" : line.agent }),
+      beside: (source) => {
+        main.resume(!this.#isOneProcess);
+        main.send({ type: "run" });
+        main.onStop = () => void source.stop().catch(() => {});
+        return {
+          update: (summary) => this.#report(summary),
+          // If the swarm is lost, the reports have what was known until then.
+          end: async (summary) => void (summary === null && (await this.end())),
+        };
+      },
+    };
+  }
+
+  #report({ locust, startedAt, durationSeconds, state, series, current }: Summary): void {
+    if (locust === undefined || startedAt === null) return;
+    const users = series.map(({ vus = 0 }) => Math.round(vus));
+    this.#main.send({
+      type: "report",
+      ...locust,
+      startedAt: Date.parse(startedAt) / 1000,
+      durationSeconds,
+      isRunning: state === "running",
+      users: Math.round(current?.vus ?? users.at(-1) ?? 0),
+      peakUsers: Math.max(0, ...users),
+    });
+  }
+
+  /** Has Locust print its reports and write its files, and resolves to its exit code. */
+  end(): Promise<number> {
+    this.#main.resume(!this.#isOneProcess);
+    this.#main.send({ type: "end" });
+    return this.#main.exited;
+  }
+}

@@ -1,0 +1,44 @@
+// Makes the plan of what Locust has read from its command line.
+
+import { mkdirSync } from "node:fs";
+import { dirname } from "node:path";
+import { checkFiles } from "../../../cli/output/output-files.ts";
+import type { Io } from "../../../common/io.ts";
+import type { Loaded } from "../../../loader/load.ts";
+import type { SourceValues } from "../../../loader/options/source-options.ts";
+import type { Inspection, Written } from "../loader/inspection.ts";
+import { matching, planNameOf, planOf } from "../loader/plan.ts";
+import type { Options } from "./flags.ts";
+
+/** @throws LoadswarmError USAGE without a host; PlanError */
+export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues): Loaded {
+  const document = { name: planNameOf(inspection.locustfiles[0]!), locust };
+  const minAgents = values["min-agents"] ?? null;
+  const cwd = process.cwd();
+  const loaded = planOf(inspection, {
+    document: minAgents === null ? document : { ...document, start: { minAgents } },
+    cwd,
+    included: matching(values.include ?? [], cwd),
+    hostFlag: "--host",
+    maxFilesBytes: values["max-files-size"] ?? undefined,
+  });
+  return { ...loaded, kind: "locust", hasCode: true };
+}
+
+/** Locust would notice a file that it cannot write only after the run. @throws LoadswarmError USAGE */
+export function checkOutputs(options: Options, inputs: readonly string[], io: Io): void {
+  const { csv_prefix: csv, html_file: html, json_file: json } = options;
+  const outputs = [
+    ...(csv ? [{ flag: "--csv", file: `${csv}_stats.csv` }] : []),
+    ...(html ? [{ flag: "--html", file: html }] : []),
+    ...(json ? [{ flag: "--json-file", file: `${json}.json` }] : []),
+  ];
+  for (const { file } of outputs) {
+    try {
+      mkdirSync(dirname(file), { recursive: true });
+    } catch {
+      // The check below says why the file cannot be written.
+    }
+  }
+  checkFiles(outputs, inputs, io);
+}

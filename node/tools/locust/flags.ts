@@ -1,0 +1,10 @@
+// Defines the options that commands accept for locustfiles.
+
+import { flag } from "../../loader/options/spec.ts";
+
+export const INCLUDE = flag(
+  "include",
+  "repeated",
+  "GLOB",
+  "also give the agents these files, which the tasks of a locustfile read; may be repeated",
+);

@@ -1,0 +1,14 @@
+// Recognises a locustfile, and a plan that runs one.
+
+import type { Input } from "../../../loader/files/input.ts";
+import { isMap } from "../../../plan/syntax/is-map.ts";
+import { readYaml } from "../../../plan/syntax/source.ts";
+import { isLocustfile } from "../row.ts";
+
+export function isForLocust(input: Input): boolean {
+  if (isLocustfile(input.name)) return true;
+  // Other plans are spared the time that parsing them twice would take.
+  if (!/\blocust["']?\s*:/.test(input.text())) return false;
+  const { value } = readYaml(input.text());
+  return isMap(value) && value["locust"] !== undefined;
+}

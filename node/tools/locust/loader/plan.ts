@@ -1,0 +1,83 @@
+// Makes the plan of inspected locustfiles, with the files that travel to the agents.
+
+import { globSync, readdirSync, statSync } from "node:fs";
+import { basename, dirname, relative, resolve, sep } from "node:path";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { checkSizes, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
+import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { LIMITS } from "../../../plan/defaults.ts";
+import { targetsOf } from "./hosts.ts";
+import type { Inspection, Written } from "./inspection.ts";
+
+export interface Draft {
+  /** The document, whose `locust` still lacks what the inspection gives. */
+  readonly document: { readonly locust: Written; readonly [key: string]: unknown };
+  readonly cwd: string;
+  /** The absolute paths that `include` names. */
+  readonly included: readonly string[];
+  /** The flag with which the user gives a host. */
+  readonly hostFlag: string;
+  readonly maxFilesBytes?: number | undefined;
+}
+
+/** Returns the file itself, or all files below a folder. */
+export function filesIn(path: string): string[] {
+  const statOf = (each: string) => statSync(each, { throwIfNoEntry: false });
+  const names = statOf(path)?.isDirectory() ? readdirSync(path, { recursive: true, encoding: "utf8" }) : [""];
+  return names.map((name) => resolve(path, name)).filter((each) => statOf(each)?.isFile() && !each.endsWith(".pyc"));
+}
+
+/** @throws LoadswarmError PLAN_UNREADABLE if a pattern matches no file */
+export function matching(patterns: readonly string[], folder: string): string[] {
+  return patterns.flatMap((pattern) => {
+    const found = globSync(pattern, { cwd: folder }).flatMap((name) => filesIn(resolve(folder, name)));
+    if (found.length > 0) return found;
+    const message = `no file matches ${pattern}, which is to be included`;
+    throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.");
+  });
+}
+
+/** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
+export function planOf(inspection: Inspection, draft: Draft): LoadedPlan {
+  const { locustfiles, pythonPath, classes, shape } = inspection;
+  const { cwd, maxFilesBytes } = draft;
+  const { include: _found, ...written } = draft.document.locust;
+  const targets = targetsOf(classes, written.host, draft.hostFlag);
+  const paths = [...new Set([...inspection.files, ...draft.included])].sort();
+  if (paths.length > LIMITS.files) {
+    const message = `the locustfile needs ${paths.length} files, and a run may have ${LIMITS.files}`;
+    throw new LoadswarmError("PLAN_TOO_LARGE", message, "Install your modules as a package, or include fewer files.");
+  }
+  checkSizes(paths, maxFilesBytes);
+  const root = commonFolder([cwd, ...pythonPath, ...paths.map((path) => dirname(path))]);
+  const nameOf = (path: string): string => relative(root, path).replaceAll(sep, "/") || ".";
+  const locust = {
+    ...written,
+    file: locustfiles.map(nameOf),
+    cwd: nameOf(cwd),
+    ...(pythonPath.length > 0 && { pythonPath: pythonPath.map(nameOf) }),
+    ...(shape !== null && { shape }),
+  };
+  const { target: _replaced, ...rest } = draft.document;
+  const document = { ...rest, ...(targets.length > 0 && { target: targets }), locust };
+  const contents = paths.map((path) => [nameOf(path), readBlob(path, "The locustfile needs it.", maxFilesBytes)]);
+  const { document: text, blobs } = withBlobs(JSON.stringify(document), Object.fromEntries(contents), maxFilesBytes);
+  return { ...parseOrThrow(text, relative(".", locustfiles[0]!), null), files: paths, blobs };
+}
+
+function commonFolder(folders: readonly string[]): string {
+  let root = folders[0]!;
+  while (folders.some((folder) => relative(root, folder).split(sep)[0] === "..")) root = dirname(root);
+  return root;
+}
+
+/** Returns the name of the file with the characters that the name of a plan may have. */
+export function planNameOf(file: string): string {
+  const name = basename(file, ".py");
+  return (
+    name
+      .replace(/[^\w-]+/g, "-")
+      .replace(/^[^A-Za-z\d]+/, "")
+      .slice(0, 60) || "locustfile"
+  );
+}

@@ -1,0 +1,82 @@
+// Reads a locustfile, or a plan with the key `locust`.
+
+import { existsSync, statSync } from "node:fs";
+import { basename, dirname, resolve } from "node:path";
+import { CodeSize } from "../../../common/code-limits.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { readBlob } from "../../../loader/files/blobs.ts";
+import type { Input } from "../../../loader/files/input.ts";
+import { parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { variablesOf } from "../../../loader/options/checks.ts";
+import type { SourceValues } from "../../../loader/options/source-options.ts";
+import type { Context, Reader } from "../../../loader/source.ts";
+import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
+import { formatDuration } from "../../../plan/syntax/units.ts";
+import { isLocustfile } from "../row.ts";
+import { inspect, type Written } from "./inspection.ts";
+import { type Draft, filesIn, matching, planNameOf, planOf } from "./plan.ts";
+
+/** These flags change requests, which a locustfile makes itself. Each maps to what to do instead. */
+const NOT_FOR_LOCUST = {
+  rate: "Locust runs users. Give --vus, and pace them with wait_time in the file.",
+  tag: "Name the requests in the file, with name=.",
+  insecure: "Set self.client.verify = False in on_start, or insecure = True in a FastHttpUser.",
+  proxy: "Set self.client.proxies in on_start.",
+} as const;
+
+export const read: Reader = async (input, context) => {
+  const { options, origin } = context;
+  context.needScripts();
+  for (const [flag, hint] of Object.entries(NOT_FOR_LOCUST))
+    if ([options[flag as keyof typeof NOT_FOR_LOCUST] ?? []].flat().some(Boolean))
+      throw new LoadswarmError("USAGE", `--${flag} cannot be used with a locustfile`, hint);
+  const isPlan = !isLocustfile(input.name);
+  const written = isPlan ? documentOf(input, context) : { name: planNameOf(input.name), locust: {} };
+  const folder = dirname(resolve(input.name));
+  const files = [written.locust.file ?? basename(input.name)].flat().map((file) => resolve(folder, file));
+  for (const file of files) {
+    const named = isPlan ? file : input.name;
+    if (existsSync(file)) new CodeSize().add(named, statSync(file).size);
+    readBlob(file, "Give the path of a locustfile.", undefined, named);
+  }
+  const host = options.target ?? written.locust.host ?? (written["target"] as string) ?? options["target-url"];
+  const locust = { ...written.locust, ...overridesOf(options, written.locust), ...(host && { host }), file: files };
+  // The settings are checked before the user's code runs.
+  const { plan } = parseOrThrow(JSON.stringify({ name: written["name"], locust }), input.shownName, null);
+  const cwd = origin === "agent" ? folder : process.cwd();
+  // A user who uploads a file means it to be there.
+  const included =
+    origin === "upload"
+      ? filesIn(cwd)
+      : [...matching(locust.include ?? [], folder), ...matching(options.include ?? [], cwd)];
+  const inspection = await inspect(files, plan.locust!, cwd, context);
+  if (inspection.shape !== null && Object.keys(overridesOf(options, {})).some((key) => key !== "env"))
+    context.warn("the file's LoadTestShape decides the number of users, so --vus and --spawn-rate may have no effect");
+  const maxFilesBytes = options["max-files-size"] ?? undefined;
+  const loaded = planOf(inspection, {
+    document: { ...written, locust },
+    cwd,
+    included,
+    hostFlag: "--target",
+    maxFilesBytes,
+  });
+  const inputs = isPlan && input.name !== "-" ? [input.name, ...loaded.files] : loaded.files;
+  return { loaded: { ...loaded, files: inputs }, document: JSON.parse(loaded.document) };
+};
+
+function documentOf(input: Input, { options, env }: Context): Draft["document"] {
+  const { document } = parseOrThrow(input.text(), input.name, null, null, variablesOf(options, env));
+  const { files: _ofLoadedPlan, ...written } = JSON.parse(document);
+  if (!Array.isArray(written.target)) return written;
+  const hint = "Locust has one host. Give each user class an attribute host for more.";
+  throw new LoadswarmError("PLAN_INVALID", `${input.shownName}: the target of a locustfile cannot be a list`, hint);
+}
+
+function overridesOf(options: SourceValues, written: Written): Written {
+  const { vus = null, "spawn-rate": spawnRate = null, duration = null, env = [] } = options;
+  return {
+    ...(vus !== null && { users: vus, spawnRate: spawnRate ?? written["spawnRate"] ?? vus }),
+    ...(duration !== null && { duration: isForever(duration) ? FOREVER : formatDuration(duration) }),
+    ...(env.length > 0 && { env: { ...written.env, ...variablesOf({ env }, {}) } }),
+  };
+}

@@ -1,0 +1,102 @@
+// Records the batches of one Python process as series, like the requests of any other run.
+
+import type { Arena } from "../../../engine/recording/arena.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { maskCredentials } from "../../../engine/session/masking.ts";
+import { FAILURES, INTERNAL_PREFIX, REFUSED_HOSTS, REQUESTS, type SeriesType } from "../../../metrics/series/series.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { LOCUST_SCENARIO } from "../plan/ramp.ts";
+import type { Batch, Floats } from "./messages.ts";
+import { lastRampOf } from "./user-schedule.ts";
+
+/** A message keeps this much of its start and a traceback this much of its end, since both travel in reports. */
+const MAX_MESSAGE_LENGTH = 1024;
+const MAX_TRACEBACK_LENGTH = 2048;
+
+/** Locust's text is all that is known of an error. The first of these patterns that it matches gives its kind. */
+const KINDS = [
+  ["blocked", /not allowed by --allow-target/],
+  ["status", /^(HTTPError|BadStatusCode|LocustBadStatusCode)\(/],
+  ["check", /^CatchResponseError\(/],
+  ["refused", /ConnectionRefused|Connection refused/],
+  ["timeout", /^\w*[tT]imeout\w*\(|timed out/],
+  ["reset", /ConnectionReset|RemoteDisconnected|BrokenPipe|HTTPConnectionClosed/],
+  ["dns", /gaierror|NameResolution/],
+  ["tls", /SSL\w*Error/],
+] as const;
+
+function floatsOf(text: Floats): Float64Array {
+  return new Float64Array(new Uint8Array(Buffer.from(text, "base64")).buffer);
+}
+
+const messageOf = (text: string): string => maskCredentials(text, null).slice(0, MAX_MESSAGE_LENGTH);
+
+export class BatchRecorder {
+  readonly #arena: Arena;
+  /** The values that thresholds select keep their series however many names the file produces. */
+  readonly #selected: ReadonlySet<string>;
+  readonly #shown: (text: string) => string;
+  /** With `resetStats`, requests appear only in the results over time until the ramp that began at this time is over. */
+  #resetAfter: number | null;
+
+  constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {
+    const { thresholds, locust } = plan;
+    this.#shown = shown;
+    this.#resetAfter = locust!.resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
+    this.#arena = arena;
+    this.#selected = new Set(thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
+  }
+
+  record(batch: Batch, interval: number, atMs: number): void {
+    const arena = this.#arena;
+    const { series } = arena;
+    for (let i = 0; i < batch.started; i++) arena.started(0, interval, null);
+    for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
+    for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
+    for (const entry of batch.requests) this.#requests(entry, interval, this.#resetAfter === null);
+    if (batch.spawned !== null && batch.spawned >= this.#resetAfter!) this.#resetAfter = null;
+    for (const [name, text, place, traceback, count] of batch.exceptions) {
+      const reason = messageOf(text) + (place === "" ? "" : ` (${place})`);
+      const end = this.#shown(traceback).slice(-MAX_TRACEBACK_LENGTH);
+      const texts = { name, reason, traceback: maskCredentials(end, null) };
+      const slot = this.#slot(FAILURES, "failures", { status: "0", kind: "exception" }, texts);
+      for (let i = 0; i < count; i++) series.failure(slot);
+    }
+    for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", {}, { host }), 1);
+    const set = (name: string, value: number): void =>
+      series.set(series.intern(seriesKey(INTERNAL_PREFIX + name, []), "gauge"), value, atMs);
+    if (batch.exitCode !== null) set("locust_exit_code", batch.exitCode);
+    if (batch.hasUnhandled) set("locust_unhandled", 1);
+  }
+
+  #requests(entry: Batch["requests"][number], interval: number, isCounted: boolean): void {
+    const [method, name, code, error, bytes, timesMs] = entry;
+    const arena = this.#arena;
+    const times = floatsOf(timesMs);
+    for (let i = 0; i < times.length; i++) arena.requestEnded(interval, error !== null);
+    if (!isCounted) return;
+    const [status, texts] = [String(code), { name, method }];
+    const fixed = { protocol: "http", status, expected_response: String(error === null) };
+    const slot = this.#slot(REQUESTS, "requests", fixed, texts);
+    arena.series.traffic(slot, 0, Number.isFinite(bytes) ? Math.max(0, Math.round(bytes)) : 0);
+    for (const ms of times) {
+      arena.series.request(slot, 0, 0);
+      if (Number.isFinite(ms)) arena.series.timings(slot, ms, ms, -1);
+    }
+    if (error === null) return;
+    const kind = KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
+    const reason = messageOf(error);
+    const failure = this.#slot(FAILURES, "failures", { status, kind }, { ...texts, reason });
+    for (let i = 0; i < times.length; i++) arena.series.failure(failure);
+  }
+
+  #slot(metric: string, type: SeriesType, fixed: Record<string, string>, texts: Record<string, string>): number {
+    const own = Object.entries(texts).map(([name, value]) => ({
+      name,
+      value,
+      isReserved: this.#selected.has(`${name}=${value}`),
+    }));
+    const tags = [...reservedTags({ scenario: LOCUST_SCENARIO, ...fixed }), ...own];
+    return this.#arena.series.intern(seriesKey(metric, tags), type);
+  }
+}

@@ -1,0 +1,87 @@
+// One run of a locustfile on this agent: how its Python processes start, which users they run, and what they report.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { printableLines } from "../../../common/printable.ts";
+import type { PythonSettings } from "../../../engine/base/find-python.ts";
+import { networksOf } from "../../../engine/base/guard.ts";
+import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { ChildOptions } from "../../../engine/child/child-run.ts";
+import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
+import type { Command, OnOutput } from "../../../engine/child/process.ts";
+import type { Arena } from "../../../engine/recording/arena.ts";
+import type { Factor } from "../../../plan/schedule/scaling.ts";
+import type { Plan, Scenario } from "../../../plan/types.ts";
+import { BatchRecorder } from "./batches.ts";
+import type { SwarmUsers, Target } from "./messages.ts";
+import { pythonCommand } from "./python.ts";
+import { UserSchedule } from "./user-schedule.ts";
+import { createWorkspace, type Workspace } from "./workspace.ts";
+
+/** Each agent gathers the statistics for its own live shape, and in a large swarm less often than once a second. */
+const MAX_GATHERS_PER_SECOND = 10;
+
+export interface LocustRunOptions extends ChildOptions {
+  readonly workers: number;
+  readonly python: PythonSettings;
+  /** Gathers the entries of the swarm's `LocustResults`, and counts the agents that took part. */
+  statisticsOf?(run: string): Promise<{ readonly entries: readonly unknown[]; readonly agents: number }>;
+}
+
+export class LocustRun implements ChildTest {
+  readonly subject = "the locustfile";
+  readonly processes: number;
+  readonly command: Command;
+  readonly metered: Scenario;
+  readonly onOutput: OnOutput | undefined;
+  readonly shown: Workspace["shown"];
+  readonly remove: Workspace["remove"];
+  readonly #run: string;
+  readonly #plan: Plan;
+  readonly #options: LocustRunOptions;
+  readonly #settings: Workspace["settings"];
+  readonly #schedule: UserSchedule;
+  #isSharing = false;
+
+  constructor(run: string, plan: Plan, { files }: RunInputs, options: LocustRunOptions) {
+    const { python, workers } = options;
+    const { cwd, env, settings, shown, remove } = createWorkspace(plan, files, python);
+    [this.#run, this.#plan, this.#options, this.#settings] = [run, plan, options, settings];
+    [this.shown, this.remove] = [shown, remove];
+    this.#schedule = new UserSchedule(plan);
+    this.metered = this.#schedule.metered;
+    this.command = pythonCommand({ python: python.path, module: "worker", cwd, env });
+    const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
+    this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
+    // The one process of a local run stands for Locust itself, and people pipe the reports that they print.
+    if (python.isLocal && settings.quitting)
+      this.onOutput = (text, stream, end) => void process[stream].write(printableLines(text) + end);
+  }
+
+  setup(index: number): object {
+    return { settings: this.#settings, index, guard: networksOf(this.#options.guard) };
+  }
+
+  usersAt(elapsedMs: number, factors: readonly Factor[]): SwarmUsers {
+    return this.#schedule.at(elapsedMs, factors);
+  }
+
+  recorderOf(arena: Arena): BatchRecorder {
+    return new BatchRecorder(arena, this.#plan, this.shown);
+  }
+
+  onMessage(message: Target | { readonly kind: "wantsStatistics" }, index: number, run: RunControl): void {
+    if (message.kind !== "target") void this.#shareStatistics(run);
+    else if (index === 0) run.retarget((elapsedMs, isLate) => this.#schedule.retarget(message, elapsedMs, isLate));
+  }
+
+  /** A live shape decides by the whole swarm's statistics. Until they can be had again, it keeps the last ones. */
+  async #shareStatistics(run: RunControl): Promise<void> {
+    if (this.#isSharing) return;
+    this.#isSharing = true;
+    while (!run.isEnding) {
+      const { entries, agents = 0 } = (await this.#options.statisticsOf?.(this.#run).catch(() => null)) ?? {};
+      if (entries) run.broadcast({ kind: "statistics", entries });
+      await sleep(Math.max(1000, (1000 * agents) / MAX_GATHERS_PER_SECOND), null, { ref: false });
+    }
+  }
+}

@@ -1,0 +1,57 @@
+// Decides where the Python processes of a run find its files, and which variables they get.
+
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { delimiter, dirname, join, relative, resolve } from "node:path";
+import type { PythonSettings, Variables } from "../../../engine/base/find-python.ts";
+import type { RunInputs } from "../../../engine/base/resources.ts";
+import { copyOf } from "../../../engine/child/process.ts";
+import type { Plan } from "../../../plan/types.ts";
+import type { LocustSettings } from "../plan/types.ts";
+
+export interface Workspace {
+  readonly cwd: string;
+  readonly env: Variables;
+  /** Its paths are absolute. */
+  readonly settings: LocustSettings;
+  /** Removes the folder of the copies from a text, so that all agents report an exception alike. */
+  shown(text: string): string;
+  remove(): void;
+}
+
+export function createWorkspace(plan: Plan, files: RunInputs["files"], python: PythonSettings): Workspace {
+  const locust = plan.locust!;
+  const own = python.isLocal ? rootOfOriginals(plan) : null;
+  const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };
+  const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
+  // Python would look below the new home for the packages of `pip install --user`.
+  const fresh = { PATH: path, HOME: root, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
+  const base = python.isLocal ? process.env : fresh;
+  const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
+  return {
+    cwd: join(root, locust.cwd),
+    env: { ...base, ...locust.env },
+    settings: { ...locust, files: absolute(locust.files), pythonPath: absolute(locust.pythonPath) },
+    shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),
+    remove,
+  };
+}
+
+/** Returns the folder around the working directory that has the plan's locustfiles, or null, as for an upload. */
+function rootOfOriginals({ locust, files }: Plan): string | null {
+  const root = resolve(relative(join("/", locust!.cwd), "/"));
+  const isOriginal = (name: string): boolean =>
+    createHash("sha256")
+      .update(readFileSync(join(root, name)))
+      .digest("hex") === files![name]!.sha256;
+  try {
+    return join(root, locust!.cwd) === process.cwd() && locust!.files.every(isOriginal) ? root : null;
+  } catch {
+    return null;
+  }
+}
+
+function userBase(): string | undefined {
+  const { PYTHONUSERBASE, HOME } = process.env;
+  return PYTHONUSERBASE ?? (HOME === undefined ? undefined : join(HOME, ".local"));
+}

@@ -1,0 +1,47 @@
+// Tests how the process handles signals from a terminal, from `kill` and through npm.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { processIo } from "../../node/common/io.ts";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+
+test("a duplicate signal counts once, and does no harm even after the listener is removed", async () => {
+  let signals = 0;
+  const undo = processIo().onInterrupt(() => signals++);
+  process.emit("SIGHUP");
+  process.emit("SIGHUP");
+  assert.equal(signals, 1);
+  await sleep(400);
+  process.emit("SIGHUP");
+  assert.equal(signals, 2);
+  undo();
+  // Without a handler, this signal would end the test process.
+  process.kill(process.pid, "SIGHUP");
+  await sleep(10);
+  assert.equal(signals, 2);
+});
+
+test(
+  "`npm run -s loadswarm` forwards SIGTERM and exits with the command's exit code",
+  { timeout: 60_000 },
+  async (t) => {
+    const args = ["run", "-s", "loadswarm", "--", "target", "--listen", "127.0.0.1:0"];
+    const npm = spawn("npm", args, { cwd: ROOT, stdio: ["ignore", "pipe", "inherit"], detached: true });
+    t.after(() => {
+      try {
+        process.kill(-npm.pid!, "SIGKILL");
+      } catch {
+        // The process group has already exited, as expected.
+      }
+    });
+    await once(npm.stdout, "data");
+    npm.kill("SIGTERM");
+    // The close event fires only when every process that holds the output pipe has exited.
+    assert.deepEqual(await once(npm, "close"), [0, null]);
+  },
+);

@@ -1,0 +1,474 @@
+// Tests the arrival-rate executor in one worker, including its VU limits and lapses of the lease.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Gate } from "../../../node/engine/base/gate.ts";
+import { ArrivalRateLoad } from "../../../node/engine/executors/arrival-rate.ts";
+import type { InFlight } from "../../../node/engine/executors/scenario.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
+import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
+import { shapeOf } from "../../../node/engine/recording/shape.ts";
+import type { Iteration } from "../../../node/engine/session/runner.ts";
+import { DROP_REASONS } from "../../../node/metrics/results.ts";
+import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
+import { cut, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
+import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
+import { ALL, gateOf, planOf, rate, scenario, step } from "../support.ts";
+
+const START = 1_000_000;
+const END = { endAtMs: START + 1_000, hardEndMs: START + 2_000 };
+const WHOLE = [{ fromMs: 0, stripe: ALL }];
+
+/**
+ * Each row holds a label, the plan's maxVUs, the iterations in flight in the scenario and in the worker, and the
+ * expected drop reason.
+ */
+const ROWS = [
+  ["below all limits", 5, 4, 4, null],
+  ["at the plan's maxVUs", 5, 5, 5, "max_vus"],
+  ["at the worker's in-flight limit with no maxVUs", null, 7, MAX_IN_FLIGHT_PER_WORKER, "no_connection"],
+  ["at both maxVUs and the worker's in-flight limit", 5, 5, MAX_IN_FLIGHT_PER_WORKER, "max_vus"],
+] as const;
+
+type Ended = Parameters<InFlight["start"]>[3];
+
+/** Creates an executor that begins at START, and records which arrivals it starts and why it drops any. */
+function setUp(
+  executor: ArrivalRateExecutor,
+  more: { size?: number; inFlight?: number; gate?: Gate; nowMs?: () => number; diesAt?: number; stripe?: Stripe } = {},
+) {
+  const endMs = START + executor.curve.stages[0].durationMs;
+  const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [step("/")])));
+  const arena = new Arena(shape, allocateArena(shape));
+  const ks: number[] = [];
+  const vus: number[] = [];
+  const ends: Ended[] = [];
+  const start = (k: number, vu: number, _intendedMs: number | null, ended: Ended): void => {
+    if (ks.length === more.diesAt) throw new Error("the thread ends");
+    ks.push(k);
+    vus.push(vu);
+    ends.push(ended);
+    arena.started(0, 0, null);
+  };
+  const gone: number[] = [];
+  const released: number[] = [];
+  const inFlight = {
+    size: more.size ?? 0,
+    start,
+    vus: () => vus,
+    release: (some: readonly number[]) => void gone.push(...some),
+  } as unknown as InFlight;
+  const worker = { inFlight: more.inFlight ?? 0, starts: 0, isSaturated: false };
+  const load = new ArrivalRateLoad({
+    scenario: 0,
+    executor,
+    factors: [],
+    span: { startMs: START, endMs, hardEndMs: endMs + 10_000 },
+    segments: [{ fromMs: 0, stripe: more.stripe ?? ALL }],
+    fromMs: START,
+    clock: { monotonicOf: (swarmMs) => swarmMs, swarmOf: more.nowMs ?? (() => 0) },
+    gate: more.gate ?? gateOf(),
+    arena,
+    inFlight,
+    worker,
+    intervalAt: () => 0,
+    gracefulStopMs: 10_000,
+    onReleased: (some) => released.push(...some),
+  });
+  const drops = () => {
+    const { dropped } = arena.totals().scenarios[0]!;
+    const counts = [...DROP_REASONS.map((reason, i) => [reason, dropped[i]!]), ["waiting", arena.backlog()]];
+    return Object.fromEntries(counts.filter(([, count]) => count !== 0));
+  };
+  return {
+    load,
+    worker,
+    inFlight,
+    ks,
+    vus,
+    ends,
+    gone,
+    released,
+    drops,
+    arena,
+    resumeAtMs: () => arena.resumeAtMs(0) - START,
+  };
+}
+
+for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
+  test(`an arrival ${what} is ${reason === null ? "started" : `dropped as ${reason}`}`, () => {
+    const { load, ks, drops } = setUp(rate(1, 1, 1_000, maxVUs) as ArrivalRateExecutor, { size, inFlight });
+    load.turn(START, 64, UNBOUNDED);
+    assert.deepEqual(drops(), reason === null ? {} : { [reason]: 1 });
+    assert.deepEqual(ks, reason === null ? [0] : []);
+  });
+}
+
+test("the workers of a swarm use distinct VU numbers, which together are the numbers below maxVUs", () => {
+  const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
+  const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));
+  for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
+  assert.deepEqual(
+    workers.flatMap(({ vus }) => vus).sort((a, b) => a - b),
+    range(0, 20),
+  );
+});
+
+test("with fewer VUs than workers, each worker still gets one VU and starts arrivals", () => {
+  const executor = rate(1_000, 1_000, 1_000, 2) as ArrivalRateExecutor;
+  const workers = cut([1, 1, 1, 1]).map((stripe) => setUp(executor, { stripe }));
+  for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
+  assert.deepEqual(
+    workers.map(({ drops }) => drops()),
+    [{}, {}, {}, {}],
+  );
+  assert.ok(workers.every(({ ks }) => ks.length > 0));
+});
+
+/** This executor has one arrival at every full millisecond. */
+const dense = rate(1_000, 1_000, 1_000) as ArrivalRateExecutor;
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
+const until = (ms: number, generation = 0, lapsedMs = -1, renewedMs = -1): Lease => ({
+  untilMs: START + ms,
+  generation,
+  lapsedAtMs: START + lapsedMs,
+  renewedAtMs: START + renewedMs,
+});
+
+test("an arrival that was starting when its thread died counts as interrupted, and the replacement resumes after it", () => {
+  const { load, arena, resumeAtMs } = setUp(dense, { diesAt: 3 });
+  assert.throws(() => load.turn(START + 9, 64, UNBOUNDED), /the thread ends/);
+  arena.abandon();
+  const { scheduled, started, interrupted } = arena.totals().scenarios[0]!;
+  assert.deepEqual([scheduled, started, interrupted, resumeAtMs()], [4, 4, 4, 4]);
+});
+
+test("nothing starts during a lease lapse: earlier arrivals wait, and those in the lapse are skipped", () => {
+  const { load, ks, drops, resumeAtMs } = setUp(dense);
+  load.turn(START + 10.5, 64, until(20.5));
+  assert.deepEqual(ks, range(0, 11));
+  for (const ms of [30.5, 100.5, 299.5]) assert.equal(load.turn(START + ms, 64, until(20.5)), false);
+  assert.deepEqual([ks.length, drops()], [11, { waiting: 10 }]);
+  assert.equal(resumeAtMs(), 300);
+  // The lease is renewed at 310 ms and seen at 315 ms. Arrivals due since the renewal are owned again and on time.
+  load.turn(START + 315.5, 64, until(9_000, 1, 20.5, 310));
+  assert.deepEqual(ks.slice(11), range(310, 316));
+  assert.deepEqual(drops(), { waiting: 10 });
+});
+
+test("a thread that slept through a lapse starts no arrival from the lapse, and keeps only arrivals that it owned", () => {
+  const { load, ks, drops } = setUp(dense);
+  load.turn(START + 10.5, 64, until(40.5));
+  load.turn(START + 420.5, 64, until(9_000, 1, 40.5, 400));
+  assert.deepEqual(ks, [...range(0, 11), ...range(400, 421)]);
+  assert.deepEqual(drops(), { waiting: 30 });
+});
+
+test("a stall after a lease renewal keeps the late arrivals and causes no burst", () => {
+  const { load, ks, drops } = setUp(dense);
+  load.turn(START + 0.5, 64, until(0.5));
+  load.turn(START + 700.5, 64, until(9_000, 1, 0.5, 400));
+  assert.deepEqual(ks, [0, ...range(676, 701)]);
+  assert.deepEqual(drops(), { waiting: 276 });
+});
+
+test("if the share changes during a lapse, arrivals due before the renewal start under neither share", () => {
+  const { load, ks, drops } = setUp(dense);
+  load.turn(START + 10.5, 64, until(20.5));
+  load.retarget({ factors: [], segments: WHOLE, assigned: ALL, ...END }, START + 60.5, until(20.5));
+  load.turn(START + 80.5, 64, until(9_000, 1, 20.5, 70));
+  assert.deepEqual(ks, [...range(0, 11), ...range(70, 81)]);
+  assert.deepEqual(drops(), { waiting: 10 });
+});
+
+test("a batch stops as soon as the lease ends", () => {
+  let gateChecks = 0;
+  const gate = gateOf(() => ++gateChecks <= 3);
+  const { load, ks, drops } = setUp(dense, { gate });
+  load.turn(START + 9.5, 64, until(9_000));
+  assert.deepEqual([ks, drops()], [[0, 1, 2], { waiting: 7 }]);
+});
+
+test("if the process stalls during a batch, arrivals that have become too late wait", () => {
+  let starts = 0;
+  const nowMs = () => START + (starts++ < 3 ? 9.5 : 56.5);
+  const { load, ks, drops } = setUp(dense, { nowMs });
+  load.turn(START + 9.5, 64, until(9_000));
+  assert.deepEqual([ks, drops()], [[0, 1, 2], { waiting: 7 }]);
+});
+
+test("a lapse that lasts until the scenario's end leaves nothing to start", () => {
+  const { load, ks, drops } = setUp(dense);
+  load.turn(START - 100, 64, until(-200));
+  load.turn(START + 1_200, 64, until(-200));
+  assert.equal(load.nextAtMs(), Number.POSITIVE_INFINITY);
+  assert.deepEqual([ks, drops()], [[], {}]);
+});
+
+/**
+ * Each row holds a label, the time of the response and whether it triggers a turn. The next arrival is due at 10 ms.
+ */
+const RESPONSES = [
+  ["before the next arrival is due", 9.9, false],
+  ["just after the next arrival falls due", 10.2, false],
+  ["when the next arrival is overdue", 10.3, true],
+] as const;
+
+for (const [what, atMs, triggersTurn] of RESPONSES) {
+  test(`a response ${what} ${triggersTurn ? "triggers a turn immediately" : "leaves the arrival to the timer"}`, () => {
+    let wakes = 0;
+    const gate = new Gate(
+      () => true,
+      () => wakes++,
+    );
+    let nowMs = START;
+    const { load, ends } = setUp(dense, { gate, nowMs: () => nowMs });
+    load.turn(START + 9.5, 64, UNBOUNDED);
+    nowMs = START + atMs;
+    ends[0]!({ vu: 0 } as Iteration, atMs);
+    assert.equal(wakes, triggersTurn ? 1 : 0);
+  });
+}
+
+test("a response after the last arrival triggers no turn", () => {
+  let wakes = 0;
+  const gate = new Gate(
+    () => true,
+    () => wakes++,
+  );
+  let nowMs = START;
+  const { load, ends } = setUp(rate(1, 1, 1_000) as ArrivalRateExecutor, { gate, nowMs: () => nowMs });
+  load.turn(START, 64, UNBOUNDED);
+  nowMs = START + 900;
+  ends[0]!({ vu: 0 } as Iteration, 900);
+  assert.equal(wakes, 0);
+});
+
+test("a rate change takes effect at its instant, and no arrival is repeated or skipped", () => {
+  const { load, ks, drops } = setUp(dense);
+  const factors = [
+    { fromMs: 100, factor: 2 },
+    { fromMs: 150, factor: 0 },
+    { fromMs: 180, factor: 1 },
+  ];
+  const startedBy = new Map<number, number>();
+  for (let atMs = 10; atMs <= 190; atMs += 10) {
+    if (atMs === 60) load.retarget({ factors, segments: WHOLE, assigned: ALL, ...END }, START + 55.5, until(9_000));
+    // The turn stops just short of the arrival that is due at `atMs`.
+    while (load.turn(START + atMs - 0.1, 64, until(9_000)));
+    startedBy.set(atMs, ks.length);
+  }
+  assert.deepEqual(
+    [100, 150, 180, 190].map((atMs) => startedBy.get(atMs)),
+    [100, 200, 200, 210],
+  );
+  assert.deepEqual([ks, drops()], [range(0, 210), {}]);
+});
+
+test("each connection runs only its own arrivals, and stays open for those that were due before a share change", () => {
+  const executor = { ...(rate(1_000, 1_000, 1_000, 4) as ArrivalRateExecutor), connections: 4 };
+  let nowMs = START + 3.5;
+  const { load, vus, ends, gone, drops } = setUp(executor, { size: 99, nowMs: () => nowMs });
+  load.turn(nowMs, 64, until(9_000));
+  assert.deepEqual(vus, [0, 1, 2, 3]);
+  ends[2]!({ vu: 2 } as Iteration, START + 4);
+  load.turn((nowMs = START + 7.5), 64, until(9_000));
+  assert.deepEqual([vus.slice(4), drops()], [[2], { max_vus: 3 }]);
+  const half = cut([1, 1])[0]!;
+  load.retarget(
+    {
+      factors: [],
+      segments: [
+        { fromMs: 0, stripe: ALL },
+        { fromMs: START + 9, stripe: half },
+      ],
+      assigned: ALL,
+      ...END,
+    },
+    START + 7.6,
+    until(9_000),
+  );
+  for (const [i, vu] of vus.entries()) if (i !== 2) ends[i]!({ vu } as Iteration, START + 8);
+  load.turn((nowMs = START + 12.5), 64, until(9_000));
+  const others = [0, 1, 2, 3].filter((vu) => !owns(half, vu));
+  assert.equal(vus[5], 0, "the arrival was due before the share changed");
+  assert.deepEqual(
+    gone.filter((vu) => vu !== 0).sort(),
+    others.filter((vu) => vu !== 0),
+  );
+});
+
+/** Runs 1,000 arrivals a second in a thread that takes a turn every `timerMs` and when woken, except during a stall. */
+function simulate(limit: object, responseMs: number, { timerMs = 5, stallMs = 0, stopMs = Infinity } = {}) {
+  let [nowMs, isWoken] = [START, false];
+  const gate = new Gate(
+    () => true,
+    () => (isWoken = true),
+  );
+  const { load, inFlight, ks, vus, ends, drops } = setUp({ ...dense, ...limit }, { gate, nowMs: () => nowMs });
+  const startsMs: number[] = [];
+  let ended = 0;
+  Object.defineProperty(inFlight, "size", { get: () => ks.length - ended });
+  for (let atMs = stallMs; !load.isOver(nowMs); atMs += 0.125) {
+    nowMs = START + atMs;
+    if (atMs === stopMs)
+      load.retarget(
+        { factors: [], segments: WHOLE, assigned: ALL, endAtMs: nowMs, hardEndMs: nowMs },
+        nowMs,
+        UNBOUNDED,
+      );
+    while (startsMs[ended] + responseMs <= atMs) ends[ended]({ vu: vus[ended++] }, nowMs);
+    if (isWoken || atMs % timerMs === 0) load.turn(nowMs, 64, UNBOUNDED);
+    isWoken = false;
+    while (startsMs.length < ks.length) startsMs.push(atMs);
+  }
+  return { ks, drops: drops(), lateMs: ks.map((k, i) => startsMs[i] - k) };
+}
+
+for (const key of ["connections", "maxVUs"]) {
+  test(`${key} that suffice for the target send all arrivals, although those start in batches`, () => {
+    for (const count of [1, 2, 3]) {
+      const { ks, drops } = simulate({ [key]: count }, 0.75 * count);
+      assert.deepEqual([ks.toSorted((a, b) => a - b), drops], [range(0, 1_000), {}]);
+    }
+  });
+
+  test(`${key} that do not suffice drop the rest as max_vus, and a stall leaves no lasting pacing error`, () => {
+    for (const responseMs of [3.125, 7.5, 80]) {
+      const { ks, drops, lateMs } = simulate({ [key]: 3 }, responseMs, { timerMs: 1, stallMs: 40 });
+      assert.deepEqual(drops, { max_vus: 1_000 - ks.length });
+      assert.ok(ks.length >= 1_400 / responseMs, `${ks.length} started`);
+      assert.ok(Math.max(...lateMs.slice(3)) < 1);
+    }
+  });
+
+  test(`a stop drops the arrivals that wait because of ${key}`, () => {
+    const { ks, drops } = simulate({ [key]: 1 }, 0.25, { stopMs: 5.125 });
+    assert.deepEqual([ks, drops], [[0, 1], { stopped: 4 }]);
+  });
+}
+
+/** Runs a scenario to its end with a turn in every millisecond outside the stalls. The target responds at once. */
+function stalled(executor: ArrivalRateExecutor, stalls: number[][], each = (_atMs: number, _run) => {}) {
+  let nowMs = START;
+  const run = setUp(executor, { nowMs: () => nowMs });
+  const startsMs: number[] = [];
+  for (let atMs = 0; !run.load.isOver(nowMs); atMs++) {
+    if (stalls.some(([fromMs, forMs]) => atMs >= fromMs && atMs < fromMs + forMs)) continue;
+    nowMs = START + atMs;
+    each(atMs, run);
+    while (run.load.turn(nowMs, 64, UNBOUNDED));
+    while (startsMs.length < run.ks.length) startsMs.push(atMs);
+  }
+  let [first, busiest] = [0, 0];
+  startsMs.forEach((atMs, i) => {
+    while (startsMs[first] <= atMs - 1_000) first++;
+    busiest = Math.max(busiest, i - first + 1);
+  });
+  return { ...run, startsMs, busiest, madeUp: run.arena.totals().scenarios[0].madeUp ?? 0 };
+}
+
+const long = rate(1_000, 1_000, 10_000) as ArrivalRateExecutor;
+
+for (const [what, stalls, madeUp] of [
+  ["one stall", [[1_000, 200]], 175],
+  ["a stall at the start", [[0, 1_500]], 1_475],
+  ["a stall across the end", [[9_900, 300]], 100],
+  [
+    "stalls within the limit while the backlog drains",
+    [
+      [1_000, 300],
+      [3_000, 48],
+      [4_500, 20],
+      [5_000, 35],
+    ],
+    275,
+  ],
+] as const) {
+  test(`after ${what}, every arrival starts once and no second exceeds 1.05 times the rate`, () => {
+    const run = stalled(long, stalls);
+    assert.deepEqual([run.ks.toSorted((a, b) => a - b), run.drops(), run.madeUp], [range(0, 10_000), {}, madeUp]);
+    assert.ok(run.busiest <= 1_050, `${run.busiest}`);
+  });
+}
+
+test("late arrivals are made up during the run, and do not delay those that are on time", () => {
+  const { ks, startsMs, busiest } = stalled(long, [[1_000, 200]]);
+  assert.deepEqual([busiest, startsMs.at(-1)], [1_040, 9_999]);
+  assert.ok(ks.every((k, i) => k < 1_200 || startsMs[i] === k));
+});
+
+test("what exceeds two seconds of arrivals is dropped as late", () => {
+  const { ks, drops } = stalled(long, [[1_000, 3_025]]);
+  assert.deepEqual([ks.length, drops()], [9_000, { late: 1_000 }]);
+});
+
+test("a higher lateLimit starts the arrivals of a stall at once", () => {
+  const { ks, madeUp, busiest } = stalled({ ...long, lateLimitMs: 500 }, [[1_000, 200]]);
+  assert.deepEqual([ks, madeUp, busiest], [range(0, 10_000), 0, 1_200]);
+});
+
+test("at a low rate, a late arrival starts at once if the second stays within the bound", () => {
+  const { startsMs, madeUp } = stalled(rate(2, 2, 2_000) as ArrivalRateExecutor, [[400, 300]]);
+  assert.deepEqual([startsMs, madeUp], [[0, 700, 1_000, 1_500], 1]);
+});
+
+test("a saturated thread drops its late arrivals, and does not prolong the run", () => {
+  const saturate = (atMs: number, { worker }) => (worker.isSaturated = atMs > 9_500);
+  const { drops, startsMs } = stalled(
+    long,
+    [
+      [9_000, 200],
+      [9_600, 200],
+    ],
+    saturate,
+  );
+  assert.deepEqual([drops(), startsMs.at(-1)], [{ late: 350 }, 9_999]);
+});
+
+test("a leaver gives back its backlog, with a stall across its end, and the next owner makes all of it up", () => {
+  const late = { handsOver: true, expectsUntilMs: 0 };
+  const leave = { factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 3_000, hardEndMs: START + 7_000, late };
+  const stalls = [
+    [1_000, 200],
+    [2_900, 300],
+  ];
+  const leaver = stalled(long, stalls, (atMs, { load }) => {
+    if (atMs === 1_500) load.retarget(leave, START + atMs, UNBOUNDED);
+  });
+  assert.deepEqual([[...leaver.ks, ...leaver.released].sort((a, b) => a - b), leaver.drops()], [range(0, 3_000), {}]);
+  const next = stalled(long, [], (atMs, { load }) => {
+    if (atMs === 3_200) for (const k of leaver.released) load.adopt(k, START + atMs);
+  });
+  assert.deepEqual([next.madeUp, next.drops(), next.busiest], [leaver.released.length, {}, 1_040]);
+  assert.ok(next.madeUp > 200);
+});
+
+test("late arrivals are given back as soon as their connections move, wherever they are in the backlog", () => {
+  const [kept] = cut([1, 1]);
+  const late = { handsOver: false, expectsUntilMs: 0 };
+  const segments = [...WHOLE, { fromMs: START + 1_500, stripe: kept }];
+  const move = { factors: [], segments, assigned: ALL, endAtMs: START + 10_000, hardEndMs: START + 20_000, late };
+  let nowMs = START + 1_000;
+  const { load, released, arena } = setUp({ ...long, connections: 2_000 }, { nowMs: () => nowMs });
+  load.turn(nowMs, 2_000, UNBOUNDED);
+  load.retarget(move, nowMs, UNBOUNDED);
+  load.turn((nowMs = START + 1_500), 2_000, UNBOUNDED);
+  assert.deepEqual(
+    released,
+    range(0, 1_475).filter((k) => !owns(kept, k) && (k < 975 || k > 1_000)),
+  );
+  assert.ok(arena.backlog() > 700);
+});
+
+test("a stop or a crash of the thread drops the backlog as late", () => {
+  const stop = { factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 1_500, hardEndMs: START + 9_000 };
+  const stopped = stalled(long, [[1_000, 200]], (atMs, { load }) => {
+    if (atMs === 1_500) load.retarget(stop, START + atMs, UNBOUNDED);
+  });
+  assert.deepEqual([stopped.drops(), stopped.startsMs.at(-1)], [{ late: 175 }, 1_499]);
+  const crashed = setUp(dense);
+  crashed.load.turn(START + 200, 64, UNBOUNDED);
+  crashed.arena.abandon();
+  assert.deepEqual(crashed.drops(), { late: 175 });
+});

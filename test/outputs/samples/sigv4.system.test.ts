@@ -1,0 +1,42 @@
+// Pushes with k6's variables for SigV4 to a receiver that computes each signature itself.
+
+import assert from "node:assert/strict";
+import { createHmac, hash } from "node:crypto";
+import { it } from "node:test";
+import { scriptFile } from "../../engine/sandbox/support.ts";
+import { startTarget } from "../../engine/support.ts";
+import { shell } from "../../support/cli.ts";
+import { COMMAND } from "../../support/program.ts";
+
+function isSigned({ url, headers }, body) {
+  const pattern =
+    /^AWS4-HMAC-SHA256 Credential=the-id\/(\d{8}\/eu-north-1\/aps\/aws4_request), SignedHeaders=(.+), Signature=(.+)$/;
+  const [, scope, names, signature] = pattern.exec(headers.authorization) ?? [];
+  if (scope === undefined || "x-amz-security-token" in headers) return false;
+  const lines = names.split(";").map((name) => `${name}:${headers[name]}`);
+  const request = ["POST", url, "", ...lines, "", names, hash("sha256", body)].join("\n");
+  const text = ["AWS4-HMAC-SHA256", headers["x-amz-date"], scope, hash("sha256", request)].join("\n");
+  const sign = (key, part) => createHmac("sha256", key).update(part).digest();
+  return [...scope.split("/"), text].reduce(sign, "AWS4the-secret").toString("hex") === signature;
+}
+
+for (const command of ["k6 run", "run --agents 2"]) {
+  it(`loadswarm ${command} signs every push with k6's keys, and not with those of Amazon's variables`, async () => {
+    const pushes = [];
+    await using receiver = await startTarget(async (request, response) => {
+      pushes.push(isSigned(request, Buffer.concat(await request.toArray())));
+      response.writeHead(204).end();
+    });
+    const ofK6 = [
+      `SERVER_URL=${receiver.url}/write`,
+      "SIGV4_REGION=eu-north-1",
+      "SIGV4_ACCESS_KEY=the-id",
+      "SIGV4_SECRET_KEY=the-secret",
+    ];
+    const env = `AWS_REGION=us-east-1 AWS_SESSION_TOKEN=other ${ofK6.map((each) => `K6_PROMETHEUS_RW_${each}`).join(" ")}`;
+    const script = scriptFile("export default function () {}");
+    const { code, stderr } = await shell(`${env} ${COMMAND} ${command} -o experimental-prometheus-rw ${script}`);
+    assert.deepEqual([code, [...new Set(pushes)]], [0, [true]], stderr);
+    assert.doesNotMatch(stderr, /has no effect/);
+  });
+}

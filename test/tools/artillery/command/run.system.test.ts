@@ -1,0 +1,155 @@
+// Tests what a processor may do, and what happens if it is at fault. Real Artillery cannot show these; the golden test in
+// test/tools/artillery/loader compares the rest with it.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, describe, it } from "node:test";
+import { loadswarm } from "../../../support/cli.ts";
+import { MAIN } from "../../../support/program.ts";
+
+const root = mkdtempSync(join(tmpdir(), "loadswarm-artillery-"));
+after(() => rmSync(root, { recursive: true }));
+
+/** Writes a test with a target of its own. Its processor is `hooks.js` unless `config` says otherwise. */
+async function prepare(files, scenarios, config = {}) {
+  const urls = [];
+  const server = createServer((request, response) => response.end(String(urls.push(request.url))));
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  const target = `http://127.0.0.1:${server.address().port}`;
+  const folder = mkdtempSync(join(root, "test-"));
+  const test = JSON.stringify({ config: { target, processor: "./hooks.js", ...config }, scenarios }, null, 1);
+  for (const [name, text] of Object.entries({ ...files, "test.json": test })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+  const [file, output] = [join(folder, "test.json"), join(folder, "report.json")];
+  const run = (...flags) => loadswarm("artillery", "run", file, "-o", output, ...flags);
+  return { file, target, urls, run, report: () => JSON.parse(readFileSync(output, "utf8")) };
+}
+
+const calling = (name, url = "/after") => ({ name, flow: [{ function: name }, { get: { url } }] });
+
+describe("a processor", { concurrency: 2 }, () => {
+  it("fails only its user if it throws or never calls back, and is listed with its line", async () => {
+    const code = `exports.fine = (context, events, done) => done();
+      exports.throws = () => { null.member; };
+      exports.silent = (context, events, done) => {};
+      exports.pending = async () => new Promise(() => {});
+      exports.inTimer = () => setTimeout(() => { throw new Error("late"); }, 1);
+      exports.inPromise = () => void Promise.resolve().then(() => { throw new Error("lost"); });
+      exports.inCallback = () => require("crypto").randomBytes(1, () => { throw new Error("deep"); });
+      exports.writes = () => require("fs").writeFileSync("log.txt", "");
+      exports.exits = () => process.exit(3);`;
+    const names = Array.from(code.matchAll(/exports\.(\w+)/g), ([, name]) => name);
+    const phases = [{ duration: 1, arrivalCount: names.length }];
+    const test = await prepare(
+      { "hooks.js": code },
+      names.map((name) => calling(name, `/${name}`)),
+      { phases },
+    );
+    const { code: exitCode, stdout } = await test.run("--workers", "1");
+    const failed = test.report().aggregate.counters["vusers.failed"];
+    assert.deepEqual([exitCode, test.urls, failed], [11, ["/fine"], names.length - 1]);
+    for (const [i, name] of names.entries())
+      if (i > 0) assert.match(stdout, new RegExp(`^ +${name}\\n +✗[^✗]*?hooks\\.js:${i + 1}:`, "m"));
+  });
+
+  it("formats dates and numbers by their locale, which a script of k6 cannot", async () => {
+    const code = `exports.format = async ({ vars }) => {
+      const date = new Date(2026, 0, 31, 13, 5);
+      const texts = [date.toLocaleDateString("en-GB"), date.toLocaleTimeString("fi"), date.toLocaleString("de-DE")];
+      vars.text = encodeURIComponent([...texts, ...[1234.5, 1234n].map((n) => n.toLocaleString("de-DE"))].join("|"));
+    };`;
+    const phases = [{ duration: 1, arrivalCount: 1 }];
+    const test = await prepare({ "hooks.js": code }, [calling("format", "/{{ text }}")], { phases });
+    await test.run("--workers", "1");
+    assert.deepEqual(test.urls.map(decodeURIComponent), ["/31/01/2026|13.05.00|31.1.2026, 13:05:00|1.234,5|1.234"]);
+  });
+
+  it("runs without a function that it lacks, which is named with its line", async () => {
+    const loop = { loop: [{ get: { url: "/round", beforeRequest: "sign" } }], count: 2, whileTrue: "more" };
+    const scenarios = [{ flow: [{ function: "sign" }, loop] }];
+    const test = await prepare({ "hooks.js": "exports.sigm = () => {};" }, scenarios, {
+      phases: [{ duration: 1, arrivalCount: 1 }],
+    });
+    const { code, stderr } = await test.run("--workers", "1");
+    const { counters } = test.report().aggregate;
+    assert.deepEqual([code, test.urls], [0, ["/round", "/round"]], stderr);
+    assert.deepEqual([counters['errors.Undefined function "sign"'], counters["vusers.completed"]], [1, 1]);
+    assert.match(stderr, /test\.json:\d+:\d+ .*hooks\.js exports no function sign.*sigm/);
+  });
+
+  it("is refused before any load if it or a module is missing", async () => {
+    for (const [files, expected] of [
+      [{}, /test\.json:4:\d+ config\.processor: .*hooks\.js does not exist/],
+      [{ "hooks.js": '\nrequire("node:child_process");' }, /hooks\.js:2:\d+.*module child_process is not available/],
+      [{ "hooks.js": 'require("left-pad");' }, /hooks\.js:1:\d+.*left-pad[^]*Install the package/],
+      [{ "hooks.js": "\n\nexports.sign = (" }, /hooks\.js:3:/],
+      [{ "hooks.js": '\nthrow new Error("no key");' }, /failed while it was loaded: Error: no key[^]*hooks\.js:2:/],
+    ]) {
+      const test = await prepare(files, [calling("sign")]);
+      const { code, stderr } = await test.run();
+      assert.deepEqual([code, test.urls], [1, []], stderr);
+      assert.match(stderr, expected);
+    }
+  });
+
+  it("runs on three agents with its packages, its files and the rows in one order", async () => {
+    const files = {
+      "hooks.ts": `import { readFileSync } from "node:fs";
+        import { join } from "node:path";
+        import { twice } from "numbers";
+        enum Kind { Row = "row" }
+        export async function make({ vars }: { vars: any }, events: any) {
+          const word = readFileSync(join(__dirname, "words", vars.n % 2 + ".txt"), "utf8");
+          vars.path = [Kind.Row, twice(vars.n), word].join("/");
+          events.emit("counter", "rows.sum", vars.n);
+        }`,
+      "node_modules/numbers/index.js":
+        'const os = require("os"); exports.twice = (n) => 2 * n; exports.host = () => os.hostname();',
+      "words/0.txt": "even",
+      "words/1.txt": "odd",
+      "rows.csv": Array.from({ length: 12 }, (_, n) => n).join("\n"),
+    };
+    const payload = { path: "rows.csv", fields: ["n"], order: "sequence" };
+    const phases = [{ duration: 3, arrivalCount: 12 }];
+    const test = await prepare(files, [calling("make", "/{{ path }}")], { processor: "./hooks.ts", payload, phases });
+    const { code, stderr } = await test.run("--agents", "3");
+    const expected = Array.from({ length: 12 }, (_, n) => `/row/${2 * n}/${n % 2 === 0 ? "even" : "odd"}`);
+    assert.deepEqual([code, test.urls.toSorted()], [0, expected.toSorted()], stderr);
+    assert.match(stderr, /the package numbers imports Node's module os/);
+    const { aggregate, intermediate } = test.report();
+    const inPeriods = intermediate.reduce((sum, { counters }) => sum + (counters["rows.sum"] ?? 0), 0);
+    assert.deepEqual([aggregate.counters["rows.sum"], inPeriods], [66, 66]);
+  });
+
+  it("cannot fetch from a host that the allow-list refuses", async () => {
+    const code = 'exports.get = async ({ vars }) => void (await fetch(vars.target + "/fetched"));';
+    const test = await prepare({ "hooks.js": code }, [calling("get")]);
+    const { code: exitCode, stdout, stderr } = await test.run("--allow-target", "127.0.0.2", "--workers", "1");
+    assert.deepEqual([exitCode, test.urls], [111, []]);
+    assert.match(stdout + stderr, /--allow-target 127\.0\.0\.1/);
+  });
+});
+
+// A client gives up on an agent that is slow to respond, so this runs alone.
+describe("a swarm", () => {
+  it("needs --allow-scripts for a processor, and no permission for a file without one", async () => {
+    const test = await prepare({ "hooks.js": "" }, [{ flow: [{ get: { url: "/" } }] }]);
+    const flags = "--listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --history-runs 0 --json";
+    const agent = spawn(process.execPath, [MAIN, "agent", ...flags.split(" ")]);
+    after(() => agent.kill("SIGKILL"));
+    const { api } = JSON.parse(String((await once(agent.stdout, "data"))[0]));
+    const refused = await test.run("--to", api);
+    assert.deepEqual([refused.code, test.urls], [1, []]);
+    assert.match(refused.stdout + refused.stderr, /--allow-scripts/);
+    const quick = await loadswarm("artillery", "quick", "-c", "2", "-n", "3", `${test.target}/a?b`, "--to", api);
+    assert.deepEqual([quick.code, test.urls], [0, Array(6).fill("/a?b")], quick.stderr);
+    assert.match(quick.stdout, /http\.codes\.200: \.+ 6\n/);
+  });
+});

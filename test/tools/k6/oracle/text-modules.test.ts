@@ -1,0 +1,60 @@
+// Checks properties of the modules that convert text, on more inputs than the scripts of the oracle hold.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { md4 } from "../../../../node/tools/k6/runtime/crypto/md4.ts";
+import { ENCODING_MODULE } from "../../../../node/tools/k6/runtime/encoding.ts";
+import { CSV_MODULE } from "../../../../node/tools/k6/runtime/experimental/csv.ts";
+import { File } from "../../../../node/tools/k6/runtime/experimental/fs.ts";
+import { parseHTML } from "../../../../node/tools/k6/runtime/html/selection.ts";
+import { forSeeds } from "../../../support/random.ts";
+
+const textFrom = (random, parts) => Array.from({ length: random.integer(0, 20) }, () => random.pick(parts)).join("");
+
+it("MD4 gives the digests of RFC 1320", () => {
+  assert.equal(md4(Buffer.from("")).toString("hex"), "31d6cfe0d16ae931b73c59d7e0c089c0");
+  assert.equal(md4(Buffer.from("1234567890".repeat(8))).toString("hex"), "e33b4ddc9c38f2199c3e7b164fcc0536");
+});
+
+it("each variant of Base64 decodes what it encoded, into a buffer that holds nothing else", () => {
+  const { b64decode, b64encode } = ENCODING_MODULE;
+  forSeeds(200, (random) => {
+    const bytes = Uint8Array.from({ length: random.integer(0, 12) }, () => random.integer(0, 255));
+    for (const variant of ["std", "rawstd", "url", "rawurl"])
+      assert.deepEqual(b64decode(b64encode(bytes.buffer, variant), variant), bytes.buffer);
+  });
+});
+
+it("html() writes text and attributes so that they are parsed as they were", () => {
+  forSeeds(200, (random) => {
+    const text = textFrom(random, ["&lt;", "&gt;", "&amp;", "&quot;", "'", "&#13;", "amp;", "b", " ", "é", "😀"]);
+    const first = parseHTML(`<p title="${text}">${text}</p>`);
+    const [before, after] = [first, parseHTML(first.html())].map((document) => document.find("p"));
+    assert.deepEqual([after.attr("title"), after.text()], [before.attr("title"), before.text()]);
+  });
+});
+
+it("a link has the parts that URL finds in it", () => {
+  forSeeds(200, (random) => {
+    const choices = [
+      ["", "//u:p@b.test", "https://c.test:81"],
+      ["/", "/a/b"],
+      ["", "?q=/?"],
+      ["", "#x?y"],
+    ];
+    const href = choices.map((parts) => random.pick(parts)).join("");
+    const link = parseHTML(`<a href="${href}">`, "http://a.test/page").find("a").get(0);
+    const url = new URL(href, "http://a.test/page");
+    for (const part of ["hash", "host", "hostname", "origin", "password", "pathname", "port", "search", "username"])
+      assert.equal(link[part](), url[part], `${part} of ${href}`);
+  });
+});
+
+it("VUs share the records of a CSV file, and none can change them", async () => {
+  const bytes = new TextEncoder().encode('\uFEFFname;city\r\nada;"Oslo; NO"\r\n\r\n');
+  const read = () => CSV_MODULE.parse(new File("users.csv", bytes), { delimiter: ";", asObjects: true });
+  const records = await read();
+  assert.deepEqual(records, [{ name: "ada", city: "Oslo; NO" }]);
+  assert.equal(await read(), records);
+  assert.throws(() => (records[0].name = "eve"), TypeError);
+});

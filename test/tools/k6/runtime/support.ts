@@ -1,0 +1,89 @@
+// Compiles a script and runs its iterations in this thread, without an engine or a sandbox.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { monotonicMs } from "../../../../node/engine/base/clock.ts";
+import { TargetGuard } from "../../../../node/engine/base/guard.ts";
+import { allocateArena } from "../../../../node/engine/recording/arena.ts";
+import { shapeOf } from "../../../../node/engine/recording/shape.ts";
+import { standaloneContext } from "../../../../node/engine/threads/standalone-context.ts";
+import { compileScript } from "../../../../node/tools/k6/loader/compile/compile.ts";
+import { inspectScript } from "../../../../node/tools/k6/runtime/inspect.ts";
+import { ScriptRunner } from "../../../../node/tools/k6/runtime/runner.ts";
+import { rowsOf } from "../../../engine/session/support.ts";
+
+function shared(bytes: Uint8Array) {
+  const memory = new SharedArrayBuffer(bytes.length);
+  new Uint8Array(memory).set(bytes);
+  return memory;
+}
+
+/** `selectors` are the tags of the plan's thresholds. The context has one scenario, `main`, which calls `default`. */
+export async function loadFile(file: string, settings = {}) {
+  const { env = {}, secrets = {}, selectors = [], policy = { loopbackOnly: true }, gate, planned = {} } = settings;
+  const { bundle } = await compileScript(file);
+  const read = (path) => readFileSync(resolve(dirname(file), path));
+  const { options, metrics, files: opened } = await inspectScript(bundle, env, read);
+  const executor = { kind: "per-vu-iterations", vus: 10_000, iterations: 1, maxDurationMs: 1000 };
+  const plan = {
+    kind: "k6",
+    targets: [],
+    scenarios: [{ name: "main", exec: "default", flow: [], executor, startTimeMs: 0, gracefulStopMs: 0 }],
+    thresholds: selectors.map((tags) => ({ tags })),
+    script: { bundle: "bundle", env, options, metrics },
+    ...planned,
+  };
+  const files = Object.fromEntries(opened.map((path) => [path, shared(read(path))]));
+  files.bundle = shared(Buffer.from(JSON.stringify(bundle)));
+  const [logs, aborts] = [[], []];
+  const resources = {
+    files,
+    secrets,
+    setupData: null,
+    log: ({ text }) => logs.push(text),
+    abort: (why) => aborts.push(why),
+  };
+  const memory = allocateArena(shapeOf(plan));
+  const standalone = standaloneContext(plan, { run: "run", guard: new TargetGuard(policy), memory, resources });
+  const context = { ...standalone, gate: gate ?? standalone.gate };
+  const runner = new ScriptRunner(plan, context);
+  let k = 0;
+  /** Starts an iteration, and returns it with a promise of its end. */
+  const start = (vu = 0) => {
+    const { promise: ended, resolve: onEnd } = Promise.withResolvers();
+    const iteration = runner.iterationOf(k, vu, k++, onEnd);
+    iteration.begin(null, monotonicMs());
+    return { iteration, ended };
+  };
+  return {
+    plan,
+    context,
+    resources,
+    runner,
+    logs,
+    aborts,
+    start,
+    iterate: (vu = 0) => start(vu).ended,
+    rows: (metric) => rowsOf(memory, metric),
+    ledger() {
+      const [{ started, completed, interrupted, scheduled }] = context.arena.totals().scenarios;
+      return { started, completed, interrupted, dropped: scheduled - started };
+    },
+    [Symbol.dispose]: () => context.protocols.close(),
+  };
+}
+
+/** Adds imports of the common modules to the first line of `source`, so that its line numbers stay as they are. */
+export async function load(source: string, settings = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "loadswarm-script-"));
+  const imports =
+    'import http from "k6/http"; import exec from "k6/execution"; import { check, group, sleep } from "k6"; ' +
+    'import { Counter, Trend } from "k6/metrics";';
+  try {
+    writeFileSync(join(folder, "main.js"), imports + source);
+    return await loadFile(join(folder, "main.js"), settings);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
