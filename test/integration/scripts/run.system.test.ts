@@ -5,12 +5,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { scriptFile, until } from "../../engine/sandbox/support.ts";
 import { startTarget } from "../../engine/support.ts";
 import { loadswarm } from "../../support/cli.ts";
+import { MAIN } from "../../support/program.ts";
 
-const MAIN = fileURLToPath(new URL("../../../node/main.ts", import.meta.url));
 const IMPORTS = `import http from "k6/http"; import exec from "k6/execution"; import { check, sleep } from "k6";`;
 
 const range = (from, count) => Array.from({ length: count }, (_, i) => from + i);
