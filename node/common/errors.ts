@@ -57,3 +57,15 @@ export class LoadswarmError extends Error {
     return CODES[this.code];
   }
 }
+
+/** An error in the use of one flag. A known flag has its long name here, and an unknown one stands as it was written. */
+export class FlagError extends LoadswarmError {
+  readonly flag: string;
+  readonly isUnknown: boolean;
+
+  constructor(flag: string, message: string, hint: string, options: { isUnknown?: true; cause?: unknown } = {}) {
+    super("USAGE", message, hint, options.cause);
+    this.flag = flag;
+    this.isUnknown = options.isUnknown ?? false;
+  }
+}

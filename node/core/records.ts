@@ -96,7 +96,7 @@ export const ABORT_CAUSES = ["script", "setup", "unready"] as const;
 export interface Abort {
   readonly cause: (typeof ABORT_CAUSES)[number];
   readonly reason: string;
-  /** The script did not ask for the abort: the init code of a VU threw. */
+  /** The script did not ask for the abort: the init code of a VU threw, or its process kept ending. */
   readonly exception?: true;
 }
 

@@ -193,7 +193,7 @@ export interface Summary {
   teardown?: PhaseSummary;
   /**
    * Says why a run was aborted, unless a threshold did it: the script called `test.abort()`, the setup failed, or no
-   * agent was ready to run it. With `exception`, the init code of one of the script's VUs threw instead.
+   * agent was ready to run it. With `exception`, the init code of a VU threw instead, or the script's process kept ending.
    */
   abort?: { cause: "script" | "setup" | "unready"; reason: string; exception?: true };
   /** These agents were not ready for all or part of the run, and sent no load in that time. At most ten are listed. */

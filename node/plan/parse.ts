@@ -13,6 +13,7 @@ import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts"
 import { canonical } from "./syntax/canonical.ts";
 import { type Path, type Position, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
 import { isMap } from "./syntax/is-map.ts";
+import { shown } from "./syntax/read-result.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
 import type { Plan } from "./types.ts";
@@ -141,8 +142,10 @@ function toProblem(issue: v.BaseIssue<unknown>): Problem {
   const items = issue.path ?? [];
   const path = items.map((item) => item.key as string | number);
   const last = items.at(-1);
+  const atKey = last?.origin === "key";
+  const isScalar = !atKey && ["string", "number"].includes(typeof issue.input);
   if (issue.type !== "never" || last === undefined)
-    return { path, message: issue.message, atKey: last?.origin === "key" };
+    return { path, message: issue.message, atKey, ...(isScalar && { quoted: shown(issue.input) }) };
   // For an unknown key, the issue's message holds the list of allowed keys (see `struct`).
   const known = issue.message.split(" ");
   const hint = didYouMean(String(last.key), known) || hintForHabit(String(last.key), known);

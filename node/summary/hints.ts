@@ -1,11 +1,14 @@
 // Suggests what to do about the common causes of a failure.
 
+import { REASON } from "../common/reasons.ts";
 import type { Failure } from "../core/summary-type.ts";
 
 type Cause = Pick<Failure, "kind" | "status" | "reason">;
 
+const BROKER_REFUSED = "The broker was reached, and refused this. Its log may say more.";
+
 /** These hints go by the text of the reason, and the first match wins. Each names the error kinds that it is for. */
-const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string])[] = [
+const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hint: string])[] = [
   [
     /^tls$/,
     /ALTNAME|altnames|HOSTNAME_MISMATCH/i,
@@ -34,12 +37,12 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   ],
   [
     /^refused$/,
-    /^proxy: .*\b407\b/,
+    new RegExp(`^${REASON.proxy}.*\\b407\\b`),
     "The proxy wants credentials. Put them into its URL, as in http://user:password@proxy:3128.",
   ],
   [
     /^refused$/,
-    /^proxy: /,
+    new RegExp(`^${REASON.proxy}`),
     "The proxy did not open a tunnel. Check its address, and that it may connect to the target.",
   ],
   [
@@ -49,7 +52,7 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   ],
   [
     /^generator$/,
-    /lacks the source address/,
+    REASON.noSourceAddress,
     "Every agent must have each source address. Add it to an interface (ip address add), or take it off the list.",
   ],
   [
@@ -64,14 +67,14 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   ],
   [
     /^other$/,
-    /character that HTTP forbids|invalid \S+ header/,
+    new RegExp(`${REASON.forbiddenCharacter}|invalid \\S+ header`),
     "A header may not contain line breaks, control characters or characters beyond Latin-1. Check the data or the " +
       "capture that fills it in.",
   ],
-  [/./, /plain text was sent to a TLS port/, "The port speaks TLS. Use https:// instead of http://."],
+  [/./, REASON.plainToTls, "The port speaks TLS. Use https:// instead of http://."],
   [
     /^reset$/,
-    /^new connection closed/,
+    REASON.closedNew,
     "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
       "it may have reached its limit of connections.",
   ],
@@ -81,16 +84,20 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
     "The broker rejects the credentials. Check the user name and the password.",
   ],
   [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
-  [/^refused$/, /HTTP\/2/, "The target takes no more streams. Lower `http.streams`, or raise the target's limit."],
-  [/^blocked$/, /--allow-target/, "Allow the address on every agent with --allow-target."],
+  [
+    /^refused$/,
+    new RegExp(`${REASON.noStream}|HTTP/2`),
+    "The target takes no more streams. Lower `http.streams`, or raise the target's limit.",
+  ],
+  [/^blocked$/, REASON.notAllowed, "Allow the address on every agent with --allow-target."],
   [
     /^timeout$/,
-    /timed out connecting|^ETIMEDOUT/,
+    new RegExp(`${REASON.connecting}|^ETIMEDOUT`),
     "The target does not accept connections in time. A firewall may drop them, or its listen queue is full.",
   ],
   [
     /^timeout$/,
-    /^still unanswered/,
+    REASON.unanswered,
     "The target left requests waiting far longer than those that it answered. It may hang or be overloaded.",
   ],
   [/^refused$/, /^DISCONNECT 142\b/, "Another client has connected with the same client id."],
@@ -106,15 +113,16 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   ],
   [
     /^refused$/,
-    /--allow-target/,
+    REASON.notAllowed,
     "The broker advertises this address. Allow it with --allow-target, or map it with `hosts`.",
   ],
   [/^refused$/, /\bNO_ROUTE\b/, "No queue has this name or is bound to this key. Create it, or set `declare: true`."],
   [
     /^refused$/,
-    /^(?!E[A-Z]+\b(?<!\bERR|\bEXECABORT)|proxy:)(?:-ERR|[A-Z_]{3,}|503|JetStream \d+|basic\.nack|not sent, because)\b/,
-    "The broker was reached, and refused this. Its log may say more.",
+    /^(?!E[A-Z]+\b(?<!\bERR|\bEXECABORT))(?:-ERR|[A-Z_]{3,}|503|JetStream \d+|basic\.nack)\b/,
+    BROKER_REFUSED,
   ],
+  [/^refused$/, REASON.previousFailed, BROKER_REFUSED],
 ];
 
 const BY_KIND: Readonly<Record<string, string>> = {
@@ -173,7 +181,9 @@ export function hintFor({ kind, status, reason }: Cause): string | null {
     (kind === "status" && /^NOT_FOUND\b/.test(reason))
   )
     return null;
-  const match = BY_REASON.find(([kinds, text]) => kind !== "missing_capture" && kinds.test(kind) && text.test(reason));
+  const has = (part: RegExp | string): boolean =>
+    typeof part === "string" ? reason.includes(part) : part.test(reason);
+  const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
   if (kind === "status" && match === undefined) return BY_STATUS[status] ?? null;
   if (match !== undefined) return match[2];
   if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;

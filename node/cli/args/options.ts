@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { LoadswarmError } from "../../common/errors.ts";
+import { FlagError, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { type OptionSpec, type Values, parseOption } from "../../loader/options/spec.ts";
@@ -119,12 +119,12 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       const ours = ELSEWHERE.get(token.rawName);
       const meant = ours !== undefined && byName.has(ours) ? ours : near;
       const hint = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
-      throw new LoadswarmError("USAGE", `unknown option ${token.rawName} for ${command}`, hint);
+      throw new FlagError(token.rawName, `unknown option ${token.rawName} for ${command}`, hint, { isUnknown: true });
     }
     const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));
     if (spec.type !== "boolean" && missing) {
       const usage = `Write --${spec.name} ${spec.value ?? "VALUE"}. ${USAGE_HINT(command)}`;
-      throw new LoadswarmError("USAGE", `--${spec.name} needs a value`, usage);
+      throw new FlagError(`--${spec.name}`, `--${spec.name} needs a value`, usage);
     }
     flags.set(spec.name, [...(flags.get(spec.name) ?? []), token.value ?? "true"]);
   }

@@ -17,6 +17,8 @@ export interface OutputFile {
   readonly flag: string;
   /** `-` means stdout. */
   readonly file: string;
+  /** The value of the option that prints to stdout, if that is not `-`. */
+  readonly toStdout?: string;
 }
 
 export interface Output extends OutputFile {
@@ -51,7 +53,7 @@ export function checkFiles(outputs: readonly OutputFile[], inputs: readonly stri
       earlier.push({ ...output, ...destination });
     } catch (error) {
       if (error instanceof LoadswarmError) throw error;
-      const hint = `Give another file; ${output.flag} - prints to stdout instead.`;
+      const hint = `Give another file; ${output.flag} ${output.toStdout ?? "-"} prints to stdout instead.`;
       throw new LoadswarmError("USAGE", cannotWrite(output.file, error), hint, error);
     }
   }

@@ -1,5 +1,6 @@
 // Defines the errors that several drivers share. The detail of an error is its kind together with its reason.
 
+import { REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 
 export interface ErrorDetail {
@@ -24,7 +25,7 @@ export function timedOut(phase: string): ErrorDetail {
 
 export const TIMED_OUT = {
   resolving: timedOut("resolving the host name"),
-  connecting: timedOut("connecting"),
+  connecting: errorDetail("timeout", REASON.connecting),
   handshaking: timedOut("in the TLS handshake"),
   queued: timedOut("waiting for a free connection"),
   sending: timedOut("sending the request"),
@@ -35,7 +36,7 @@ export const TIMED_OUT = {
 /** The target closed the connection without an error. `closedDuring` tells at which point of a request it did. */
 export const CLOSED = errorDetail("reset", "connection closed without a response", "EOF");
 const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request was sent", "EOF");
-const CLOSED_NEW = errorDetail("reset", "new connection closed without a response", "EOF");
+const CLOSED_NEW = errorDetail("reset", `${REASON.closedNew} without a response`, "EOF");
 const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response", "UNEXPECTED_EOF");
 
 /** A close on a new connection is told apart, because a TLS port answers plain text in that way. */
@@ -51,7 +52,7 @@ export function closedDuring(
 export const IDLE_CLOSE = errorDetail("idle_close", "idle connection closed just as the request was sent", "EOF");
 export const CLIENT_CLOSED = errorDetail("reset", "the load thread closed its connections");
 export const HELD_BACK = errorDetail("reset", "not sent again because the agent's lease had lapsed");
-export const PLAIN_TO_TLS = errorDetail("protocol", "plain text was sent to a TLS port");
+export const PLAIN_TO_TLS = errorDetail("protocol", REASON.plainToTls);
 
 /** Returns true if the bytes start with a TLS alert, which is how some servers answer plain text (RFC 8446, 5.1). */
 export function isTlsAlert(bytes: Uint8Array): boolean {

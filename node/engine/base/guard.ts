@@ -3,6 +3,7 @@
 import { lookup as resolveHost, type LookupAddress } from "node:dns";
 import { BlockList, isIP, type LookupFunction } from "node:net";
 import { domainToASCII } from "node:url";
+import { REASON } from "../../common/reasons.ts";
 import { RequestError } from "./outcome.ts";
 
 /** The targets that this agent may send load to. `allow` holds addresses, CIDR blocks and host names. */
@@ -54,8 +55,8 @@ export function networksOf(policy: GuardPolicy): { allow: readonly string[]; for
 }
 
 const NEVER_A_TARGET = "link-local and cloud metadata addresses are never targets";
-const NOT_ALLOWED = "the address is not allowed by --allow-target";
-const UNKNOWN_BEHIND_PROXY = "the host name does not resolve here, so --allow-target must list it for the proxy";
+const NOT_ALLOWED = `the address is not allowed by ${REASON.notAllowed}`;
+const UNKNOWN_BEHIND_PROXY = `the host name does not resolve here, so ${REASON.notAllowed} must list it for the proxy`;
 
 /** The entries must be valid. They skip `isIP`, whose pattern for IPv6 takes each thread 20 ms to compile. */
 function blockListOf(entries: readonly string[]): BlockList {

@@ -1,6 +1,7 @@
 // Classifies the error of a failed request as one of the fixed ERROR_KINDS, and words its reason.
 
 import { getSystemErrorMessage } from "node:util";
+import { codedReason, REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CLOSED, type ErrorDetail, errorDetail, withoutValues } from "./error-details.ts";
 
@@ -127,10 +128,10 @@ function reasonOf(error: unknown): string {
   if (flaw !== undefined) return `malformed response: ${flaw}`;
   if (typeof code !== "string") return withoutValues(error.message) || error.name;
   const { syscall, address } = error as { syscall?: unknown; address?: unknown };
-  if (syscall === "bind" && code === "EADDRNOTAVAIL") return `this machine lacks the source address ${String(address)}`;
+  if (syscall === "bind" && code === "EADDRNOTAVAIL") return `${REASON.noSourceAddress} ${String(address)}`;
   if (syscall === "bind" && code === "EINVAL")
     return `the source address ${String(address)} cannot reach the target; both must be IPv4, or both IPv6`;
-  return `${code}: ${DESCRIPTIONS.get(code) ?? descriptionOf(error)}`;
+  return codedReason(code, DESCRIPTIONS.get(code) ?? descriptionOf(error));
 }
 
 /** The message of a system error has the address and the port, and that of an OpenSSL error has a thread's id. */

@@ -4,6 +4,7 @@ import { STATUS_CODES } from "node:http";
 import { isIP, type OnReadOpts, type Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, TIMED_OUT, timedOut } from "./error-details.ts";
 import type { TargetGuard } from "./guard.ts";
 import { type Address, authorityOf } from "./hosts.ts";
@@ -174,7 +175,7 @@ export class ProxySocket extends Duplex {
     const { kind, reason, errorCode } = errorOf(error);
     // Other codes, such as ECONNREFUSED, would be taken for the target's.
     this.destroy(
-      isOfProxy ? new RequestError(kind, `proxy: ${reason}`, kind === "tls" ? errorCode : undefined) : error,
+      isOfProxy ? new RequestError(kind, REASON.proxy + reason, kind === "tls" ? errorCode : undefined) : error,
     );
   }
 }

@@ -156,7 +156,7 @@ export class ChildRun implements RunControl {
     if (this.isEnding) return this.#finishIfIdle();
     if (isReplaced) return;
     void this.close();
-    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`);
+    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, true);
   }
 
   /** Of several deadlines, the earliest holds. */

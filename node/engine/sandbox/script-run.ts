@@ -139,7 +139,7 @@ export class ScriptRun {
     if (isOver || load.isAborted || this.#isClosed) return this.#giveUp(load);
     load.isResumed ||= clock.nowMs() >= startAtMs;
     if (!load.restarts.schedule(() => this.#send(load, load.assignment))) {
-      listener.onAbort?.(this.#run, `the script's process kept ending (${why})`);
+      listener.onAbort?.(this.#run, `the script's process kept ending (${why})`, true);
       return this.#giveUp(load);
     }
     listener.onSnapshot(load.results.snapshot(clock.nowMs(), false));

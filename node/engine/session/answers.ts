@@ -1,5 +1,6 @@
 // Tells whether a request that is interrupted was merely in flight, or had been left unanswered by a target that hangs.
 
+import { REASON } from "../../common/reasons.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import type { SessionContext } from "./context.ts";
 
@@ -52,7 +53,7 @@ export function timedOut(aborted: Exchange | null | undefined, startMs: number, 
   return {
     status: 0,
     error: "timeout",
-    reason: () => "still unanswered when its iteration was interrupted",
+    reason: () => `${REASON.unanswered} when its iteration was interrupted`,
     sample: () => NO_BODY,
     header: () => null,
     body: NO_BODY,

@@ -1,6 +1,6 @@
 // Checks the options of a test, so that an error in one of them is not reported as an error in the plan.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { FlagError, LoadswarmError } from "../../common/errors.ts";
 import { readTarget } from "../../plan/protocols/protocols.ts";
 import { maskText } from "../../plan/syntax/secrets.ts";
 import { PlanError } from "../plan-error.ts";
@@ -54,7 +54,7 @@ export function blamingFlags<T>(load: () => T): T {
       .map((key) => FLAG_OF_KEY.get(key))
       .find((each) => each !== undefined);
     if (flag === undefined) throw error;
-    throw new LoadswarmError("USAGE", `${flag}: ${message}`, "", error);
+    throw new FlagError(flag, `${flag}: ${message}`, "", { cause: error });
   }
 }
 
@@ -98,11 +98,8 @@ export function refuseGiven(
     Array.isArray(value) ? value.length > 0 : value !== undefined && value !== null && value !== false;
   const given = specs.find(({ name }) => isGiven(values[name]));
   if (given === undefined) return;
-  throw new LoadswarmError(
-    "USAGE",
-    `--${given.name} is only for ${onlyFor}`,
-    hints.get(given.name) ?? "Leave the flag out.",
-  );
+  const flag = `--${given.name}`;
+  throw new FlagError(flag, `${flag} is only for ${onlyFor}`, hints.get(given.name) ?? "Leave the flag out.");
 }
 
 /** Returns the values of `env.NAME`. As in k6, `-e NAME` without a value sets an empty one. */

@@ -1,6 +1,6 @@
 // Defines an option and parses its value. An option is a flag on the command line, and a field in an upload.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { FlagError, LoadswarmError } from "../../common/errors.ts";
 import { FOREVER, FOREVER_MS } from "../../plan/syntax/forever.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 
@@ -74,8 +74,11 @@ const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
 
 /** Parses the value of an option. `source` names the flag, variable or file to mention in errors. */
 export function parseOption(spec: OptionSpec, text: string, source: string, code: "USAGE" | "CONFIG_INVALID"): unknown {
-  const wrong = (expected: string): LoadswarmError =>
-    new LoadswarmError(code, `${source}: ${JSON.stringify(text)} is not ${expected}`, `${spec.name}: ${spec.help}`);
+  const wrong = (expected: string): LoadswarmError => {
+    const message = `${source}: ${JSON.stringify(text)} is not ${expected}`;
+    const hint = `${spec.name}: ${spec.help}`;
+    return code === "USAGE" ? new FlagError(source, message, hint) : new LoadswarmError(code, message, hint);
+  };
   switch (spec.type) {
     case "string":
       return text;

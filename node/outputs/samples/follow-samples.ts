@@ -53,14 +53,9 @@ export async function followSamples<L extends LoadedPlan>(
     ...Object.entries(options).flatMap(([flag, file]) =>
       REPORTS.includes(flag) && file ? [{ flag: `--${flag}`, file }] : [],
     ),
-    ...planned.flatMap(({ file }) => (file === undefined ? [] : [{ flag: "--out", file }])),
+    ...planned.flatMap(({ file }) => (file === undefined ? [] : [{ flag: "--out", file, toStdout: "json=-" }])),
   ];
-  try {
-    checkFiles(files, options.inputs ?? [], io);
-  } catch (error) {
-    const { code, message, hint } = error as LoadswarmError;
-    throw new LoadswarmError(code, message, hint.replace("--out - ", "--out json=- "), error);
-  }
+  checkFiles(files, options.inputs ?? [], io);
   if (files.filter(({ file }) => file === "-").length > 1)
     throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give each of the others a file of its own.");
   const failures: string[] = [];

@@ -11,6 +11,8 @@ export type Path = readonly (string | number)[];
 export interface Problem extends Pick<PlanDiagnostic, "message" | "topic"> {
   readonly path: Path;
   readonly atKey?: boolean;
+  /** The wrong value as the message quotes it. It is masked there if the key names a credential. */
+  readonly quoted?: string;
 }
 
 export interface Position {
@@ -61,10 +63,11 @@ export function toDiagnostics(
 /** These keys take a map, and a text in its place is usually the credential itself, as in `basic: "user:password"`. */
 const MAPS_OF_CREDENTIALS = ["basic", "digest", "sign", "aws"];
 
-function maskedMessageOf({ path, message }: Problem): string {
+function maskedMessageOf({ path, message, quoted }: Problem): string {
   const key = String(path.at(-1) ?? "");
   const isCredential = isCredentialName(key) || MAPS_OF_CREDENTIALS.includes(key);
-  return maskText(isCredential ? message.replace(/(?<=, but is )(?:".*|\d+$)/s, MASK) : message);
+  const at = isCredential && quoted !== undefined ? message.lastIndexOf(quoted) : -1;
+  return maskText(at < 0 ? message : message.slice(0, at) + MASK + message.slice(at + quoted!.length));
 }
 
 /** Formats each diagnostic as one line: `file:line:column path: message`. */

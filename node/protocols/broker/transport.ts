@@ -2,6 +2,7 @@
 // keeps a message from being sent late when the library had to prepare for it.
 
 import type { Socket } from "node:net";
+import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
 import { openingTimeoutOf } from "../../engine/base/socket.ts";
 import type { MessageCall } from "../socket/call.ts";
@@ -118,7 +119,7 @@ export abstract class LibraryTransport implements Transport {
   protected refuse(detail: ErrorDetail): void {
     const call = this.events.inFlight;
     if (call !== null) this.reject(call, detail);
-    else this.#lateRefusal = errorDetail(detail.kind, `not sent, because the previous one failed: ${detail.reason}`);
+    else this.#lateRefusal = errorDetail(detail.kind, `${REASON.previousFailed}: ${detail.reason}`);
   }
 
   protected countBytes(): void {

@@ -1,5 +1,6 @@
 // Finds out why an encoder refused a request. The encoders only say that it is invalid, which keeps them fast.
 
+import { REASON } from "../../common/reasons.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
 import { sizeOf } from "../../engine/base/request-body.ts";
@@ -17,13 +18,13 @@ export function passesHeader({ http }: PreparedRequest, name: string): boolean {
 
 function flawOf(request: PreparedRequest, isHttp2: boolean): string {
   const { method, path, headers, body } = request;
-  if (!IS_TOKEN.test(method)) return "the method has a character that HTTP forbids";
-  if (!IS_PATH.test(path)) return "the path has a character that HTTP forbids";
+  if (!IS_TOKEN.test(method)) return `the method ${REASON.forbiddenCharacter}`;
+  if (!IS_PATH.test(path)) return `the path ${REASON.forbiddenCharacter}`;
   for (let i = 0; i + 1 < headers.length; i += 2) {
     const name = headers[i]!.toLowerCase();
     const value = headers[i + 1]!;
-    if (!IS_TOKEN.test(name)) return "a header name has a character that HTTP forbids";
-    if (!HEADER_VALUE_PATTERN.test(value)) return `header ${name} has a character that HTTP forbids`;
+    if (!IS_TOKEN.test(name)) return `a header name ${REASON.forbiddenCharacter}`;
+    if (!HEADER_VALUE_PATTERN.test(value)) return `header ${name} ${REASON.forbiddenCharacter}`;
     if (passesHeader(request, name) || (request.http?.passesHeaders === true && /^(?:te|connection)$/.test(name)))
       continue;
     if (UNSENDABLE_HEADERS.has(name)) return `header ${name} is reserved for the client`;

@@ -1,6 +1,7 @@
 // Builds the request that opens a WebSocket connection, and reads the response to it (RFC 6455, 4.1).
 
 import { hash, randomBytes } from "node:crypto";
+import { REASON } from "../../common/reasons.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
 import { HEADER_VALUE_PATTERN } from "../../plan/syntax/headers.ts";
@@ -67,22 +68,22 @@ export class Handshake implements ResponseSink {
     const { subprotocols, compresses } = this.#offer;
     const sent = [...withUserAgent(request.headers, request.http)];
     if (subprotocols.length > 0) sent.push("sec-websocket-protocol", subprotocols.join(", "));
-    if (!IS_PATH.test(request.path)) return unsent("the path has a character that HTTP forbids");
+    if (!IS_PATH.test(request.path)) return unsent(`the path ${REASON.forbiddenCharacter}`);
     const cookies = [request.cookies?.headerFor(siteUrlOf(request)) ?? []].flat();
     let host = new URL(request.origin).host;
     let fields = "";
     for (let i = 0; i < sent.length; i += 2) {
       const [name, value] = [sent[i]!, sent[i + 1]!];
       const key = name.toLowerCase();
-      if (!IS_TOKEN.test(name)) return unsent("a header name has a character that HTTP forbids");
-      if (!HEADER_VALUE_PATTERN.test(value)) return unsent(`header ${key} has a character that HTTP forbids`);
+      if (!IS_TOKEN.test(name)) return unsent(`a header name ${REASON.forbiddenCharacter}`);
+      if (!HEADER_VALUE_PATTERN.test(value)) return unsent(`header ${key} ${REASON.forbiddenCharacter}`);
       if (OWN_HEADERS.test(key)) return unsent(`header ${key} is reserved for the client`);
       if (key === "host") host = value;
       else if (key === "cookie") cookies.unshift(value);
       else fields += `${name}: ${value}\r\n`;
     }
     const cookie = cookies.join("; ");
-    if (!HEADER_VALUE_PATTERN.test(cookie)) return unsent("header cookie has a character that HTTP forbids");
+    if (!HEADER_VALUE_PATTERN.test(cookie)) return unsent(`header cookie ${REASON.forbiddenCharacter}`);
     if (cookie !== "") fields += `Cookie: ${cookie}\r\n`;
     if (compresses) fields += `Sec-WebSocket-Extensions: ${DEFLATE}\r\n`;
     return (

@@ -159,5 +159,5 @@ it("aborts a script whose process keeps ending", async () => {
   run.child.kill("SIGKILL");
   await run.done.finally(() => unsubscribe("child_process", onSpawn));
   assert.equal(run.lines.filter((line) => /process of the script has ended/.test(line)).length, 5);
-  assert.match(run.aborts.join(), /^the script's process kept ending \(it was killed/);
+  assert.match(run.failures.join(), /^the script's process kept ending \(it was killed/);
 });

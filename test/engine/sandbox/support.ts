@@ -33,11 +33,14 @@ export async function planOfScript(source, others = {}) {
 /** Returns an engine whose sandbox has loaded the script. `start` assigns the run, and `child` is the sandbox. */
 export async function prepared({ plan, files }, options = {}, secrets = {}) {
   const inputs = { files, secrets, setupData: null };
-  const [lines, aborts] = [[], []];
+  const [lines, aborts, failures] = [[], [], []];
   const harness = startEngine({
     inputsOf: () => inputs,
     onLog: (_, batch) => lines.push(...batch.map(({ text }) => text)),
-    onAbort: (_, reason) => aborts.push(reason),
+    onAbort(_, reason, isException) {
+      aborts.push(reason);
+      if (isException) failures.push(reason);
+    },
     ...options,
   });
   let child;
@@ -52,7 +55,7 @@ export async function prepared({ plan, files }, options = {}, secrets = {}) {
     return assignment;
   };
   const phase = (name, signal?) => harness.engine.runPhase(name, "run-1", plan, inputs, signal);
-  return { ...harness, lines, aborts, child, start, phase };
+  return { ...harness, lines, aborts, failures, child, start, phase };
 }
 
 export async function until(condition, what, timeoutMs = 60_000) {

@@ -1,5 +1,6 @@
 // Defines the errors of HTTP/2, including those for the error codes that end a stream or connection (RFC 9113, 7).
 
+import { REASON } from "../../../common/reasons.ts";
 import {
   type ErrorDetail,
   errorDetail,
@@ -33,7 +34,7 @@ const UNKNOWN = ["UNKNOWN_ERROR", "reset"] as const;
 
 export const NO_ALPN = errorDetail("version", "the target does not offer HTTP/2 in the TLS handshake");
 const HTTP_1_ONLY = errorDetail("version", "the target answered HTTP/2 with HTTP/1.1");
-export const NO_STREAM = errorDetail("refused", "the target's HTTP/2 connections took no more streams");
+export const NO_STREAM = errorDetail("refused", REASON.noStream);
 export const AWAITING_SETTINGS = timedOut("waiting for the target's HTTP/2 settings");
 export const AWAITING_STREAM = timedOut("waiting for a free HTTP/2 stream");
 

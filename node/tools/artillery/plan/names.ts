@@ -1,6 +1,8 @@
 // Holds what the loader, the load engine and the command line all need to know about Artillery: its names and its
 // durations.
 
+import { codeOfReason } from "../../../common/reasons.ts";
+
 /** The flags, the engines and the plugins follow this release. */
 export const ARTILLERY_VERSION = "2.0.34";
 
@@ -80,6 +82,5 @@ export function durationMsOf(value: unknown): number | null {
 
 /** Returns the code under which Artillery counts a request that ended with an error of this kind. */
 export function artilleryErrorCode(kind: string, reason: string): string {
-  const code = /^([A-Z][A-Z\d_]{3,})(?::|$)/.exec(reason)?.[1];
-  return code ?? { timeout: "ETIMEDOUT", reset: "ECONNRESET", refused: "ECONNREFUSED" }[kind] ?? reason;
+  return codeOfReason(reason) ?? { timeout: "ETIMEDOUT", reset: "ECONNRESET", refused: "ECONNREFUSED" }[kind] ?? reason;
 }

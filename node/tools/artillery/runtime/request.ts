@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
 import { stringify } from "node:querystring";
+import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
 import { REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
 import type { Loose } from "./bundle.ts";
@@ -109,10 +110,10 @@ export function headerList(
       scope.logOnce(`The header ${name} is not sent, because the HTTP client manages its connections.`);
       continue;
     }
-    if (!TOKEN.test(name)) refuse("the name of a header has a character that HTTP forbids", "ERR_INVALID_HTTP_TOKEN");
+    if (!TOKEN.test(name)) refuse(`the name of a header ${REASON.forbiddenCharacter}`, "ERR_INVALID_HTTP_TOKEN");
     if (value === null) refuse(`header ${name} is null`);
     for (const each of Array.isArray(value) ? value : [value]) {
-      if (FORBIDDEN.test(each)) refuse(`header ${name} has a character that HTTP forbids`, "ERR_INVALID_CHAR");
+      if (FORBIDDEN.test(each)) refuse(`header ${name} ${REASON.forbiddenCharacter}`, "ERR_INVALID_CHAR");
       list.push(name, String(each));
     }
   }

@@ -2,6 +2,7 @@
 
 import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../common/errors.ts";
+import { REASON } from "../../../common/reasons.ts";
 import type { Cookies, PreparedRequest } from "../../../engine/base/driver.ts";
 import type { Network } from "../../../engine/base/network.ts";
 import type { Body } from "../../../engine/base/request-body.ts";
@@ -268,7 +269,7 @@ function compileHeaders(headers: RequestStep["headers"], compile: Compile): Rend
   const templates = Object.entries(headers).map(([name, text]) => ({
     name,
     template: compile(text, verbatim),
-    failure: { kind: "other", reason: `not sent: header ${name} has a character that HTTP forbids` } as const,
+    failure: { kind: "other", reason: `not sent: header ${name} ${REASON.forbiddenCharacter}` } as const,
   }));
   const render: Rendering<readonly string[] | Unsendable> = (variables) => {
     let unsendable: Unsendable | null = null;

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { warn } from "../../../cli/warnings.ts";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { FlagError, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { OPTIONS } from "../plan/option-table.ts";
 import { defaultConfigFile } from "./config-file.ts";
@@ -35,15 +35,15 @@ export async function pointingToK6(argv: readonly string[], io: Io, command: () 
     return await command();
   } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;
-    const isOfK6 = error.code === "CONFIG_INVALID" ? keys.length > 0 : isAboutK6Flag(error, argv);
+    const isOfK6 =
+      error.code === "CONFIG_INVALID" ? keys.length > 0 : error instanceof FlagError && isK6Flag(error, argv);
     throw isOfK6 ? new LoadswarmError(error.code, error.message, HINT, error) : error;
   }
 }
 
-function isAboutK6Flag({ message }: LoadswarmError, argv: readonly string[]): boolean {
-  if (message.startsWith("--connections")) return argv.includes("-c");
-  const [, written] = /^unknown option (\S+) for/.exec(message) ?? [];
-  return [...RUN_FLAGS, ...GLOBAL_FLAGS].some(({ name, short }) => written === `--${name}` || written === `-${short}`);
+function isK6Flag({ flag, isUnknown }: FlagError, argv: readonly string[]): boolean {
+  if (!isUnknown) return flag === "--connections" && argv.includes("-c");
+  return [...RUN_FLAGS, ...GLOBAL_FLAGS].some(({ name, short }) => flag === `--${name}` || flag === `-${short}`);
 }
 
 /** The command itself reports a file that it needs and cannot read. */

@@ -15,7 +15,7 @@ const MAX_TRACEBACK_LENGTH = 2048;
 
 /** Locust's text is all that is known of an error. The first of these patterns that it matches gives its kind. */
 const KINDS = [
-  ["blocked", /not allowed by --allow-target/],
+  ["blocked", /\bTARGET_REFUSED:/],
   ["status", /^(HTTPError|BadStatusCode|LocustBadStatusCode)\(/],
   ["check", /^CatchResponseError\(/],
   ["refused", /ConnectionRefused|Connection refused/],

@@ -88,7 +88,7 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     assert.match(verdictOf(summary).headline, /the locustfile's process kept ending \(exit code 3\)/);
     assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator/);
     assert.equal(summary.generator.verdict, "ok");
-    assert.notEqual(exitCode(summary), 0);
+    assert.equal(exitCode(summary), 107);
   });
 
   it("blames the locustfile for the lost time of a run that ends before that limit", LOCUST_2, async () => {

@@ -1,6 +1,7 @@
 // Combines a script's options with k6's variables and flags. A flag overrides a variable, which overrides the script,
 // which overrides k6's configuration file.
 
+import { pathText } from "../../../../plan/syntax/diagnostics.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { type Option, OPTIONS } from "../../plan/option-table.ts";
 import { FROM_ITEMS, READERS } from "./readers.ts";
@@ -98,7 +99,8 @@ function fromObject(written: Readonly<Entries>, prefix: string, warn: Warn, keep
   try {
     options = readOptions(written, ["options"]) as Entries;
   } catch (error) {
-    if (error instanceof OptionError) error.message = error.message.replace(/^options\./, () => prefix);
+    if (error instanceof OptionError && error.path.length > 1)
+      error.message = `${prefix}${pathText(error.path.slice(1))} ${error.problem}`;
     throw error;
   }
   const entries = Object.entries(options).filter(([name]) => {

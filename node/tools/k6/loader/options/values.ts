@@ -9,8 +9,13 @@ export type Entries = Record<string, unknown>;
 
 /** The message begins with the name of the option, variable or flag. */
 export class OptionError extends Error {
-  constructor(path: Path, message: string) {
-    super(`${pathText(path)} ${message}`);
+  readonly path: Path;
+  readonly problem: string;
+
+  constructor(path: Path, problem: string) {
+    super(`${pathText(path)} ${problem}`);
+    this.path = path;
+    this.problem = problem;
   }
 }
 

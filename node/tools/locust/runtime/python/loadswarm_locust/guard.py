@@ -74,7 +74,8 @@ class Guard:
         addresses = [host] if _address(host) else _resolve(host or "0.0.0.0")
         if not all(self._allows(each, name) for each in addresses):
             self._on_refused(name)
-            raise PermissionError(errno.EACCES, f"{name} is not allowed by --allow-target")
+            # Libraries wrap this error and keep only its text, so the code that the agent reads is part of that.
+            raise PermissionError(errno.EACCES, f"TARGET_REFUSED: {name} is not allowed by --allow-target")
         if _address(host) and len(self._allowed) < MAX_REMEMBERED:
             self._allowed.add(host)
 
