@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { get as httpGet, type IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
+import { boundedBody } from "../common/bounded-body.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { type GuardPolicy, TargetGuard } from "../engine/base/guard.ts";
 import { RequestError } from "../engine/base/outcome.ts";
@@ -55,21 +56,12 @@ async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Pro
     const status = response.statusCode!;
     const isRedirect = status >= 300 && status < 400;
     if (status !== 200) throw new Error(`the status is ${status}${isRedirect ? "; redirects are not followed" : ""}`);
-    return checkedJson(await readBody(response));
+    return checkedJson(
+      new TextDecoder().decode(await boundedBody(response, MAX_BODY_BYTES, "the body is larger than 1 MiB")),
+    );
   } finally {
     request.destroy();
   }
-}
-
-async function readBody(response: AsyncIterable<Buffer>): Promise<string> {
-  const chunks: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const chunk of response) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > MAX_BODY_BYTES) throw new Error("the body is larger than 1 MiB");
-    chunks.push(chunk);
-  }
-  return new TextDecoder().decode(Buffer.concat(chunks));
 }
 
 /** Returns the text itself, because serialising it again would round large integers. */

@@ -1,6 +1,7 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
 import type { RunView } from "../agent/run-view.ts";
+import { boundedBody } from "../common/bounded-body.ts";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
@@ -26,8 +27,8 @@ export interface PublishResponse {
   readonly startsAt: string | null;
   readonly members: number;
   readonly acceptedBy: string;
-  /** This is false if the run existed before the request. Older agents do not send it. */
-  readonly created?: boolean;
+  /** This is false if the run existed before the request. */
+  readonly created: boolean;
 }
 
 export interface Member {
@@ -38,16 +39,15 @@ export interface Member {
   readonly weight: number;
   /** The member's share of the swarm's rate is between 0 and 1. */
   readonly share: number;
-  /** Agents of the first release do not send this. */
-  readonly protocolLevel?: number;
+  readonly protocolLevel: number;
   /** This is the origin of the member's HTTP API, or empty if it has no API. */
   readonly api: string;
 }
 
 export interface MembersResponse {
   readonly self: string;
-  /** This is false while the agent does not hear a quorum of its swarm. Older agents do not send it. */
-  readonly quorum?: boolean;
+  /** This is false while the agent does not hear a quorum of its swarm. */
+  readonly quorum: boolean;
   readonly view: unknown;
   readonly members: readonly Member[];
 }
@@ -123,7 +123,11 @@ export async function exchange(endpoint: Endpoint, request: Call): Promise<RawRe
       ...(body === undefined ? {} : { body: typeof body === "string" ? body : unshared(body) }),
       signal: timeout.signal,
     });
-    return { status: response.status, headers: response.headers, body: await boundedBody(response) };
+    return {
+      status: response.status,
+      headers: response.headers,
+      body: await boundedBody(response.body, MAX_RESPONSE_BYTES, "the response is too large"),
+    };
   } catch (error) {
     throw new SilenceError(endpoint, reasonOf(error, timeoutMs), error);
   } finally {
@@ -228,17 +232,6 @@ function reasonOf(error: unknown, timeoutMs: number): string {
   const cause = error.cause instanceof Error ? error.cause : error;
   const code = "code" in cause ? String(cause.code) : "";
   return REASONS[code] ?? (cause.message || code);
-}
-
-async function boundedBody(response: Response): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for await (const chunk of response.body ?? []) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > MAX_RESPONSE_BYTES) throw new Error("the response is too large");
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 function parseObject(text: string): Record<string, unknown> | null {

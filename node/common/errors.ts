@@ -69,3 +69,7 @@ export class FlagError extends LoadswarmError {
     this.isUnknown = options.isUnknown ?? false;
   }
 }
+
+export function invalidConfig(message: string, hint: string): LoadswarmError {
+  return new LoadswarmError("CONFIG_INVALID", message, hint);
+}

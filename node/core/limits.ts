@@ -536,12 +536,8 @@ export const BATCH_CHARACTERS = 1024 * 1024;
 /** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
 export const NOT_AFTER_GRACE_MS = 3_600_000;
 
-/** The result of setup has at most this many bytes. It travels in the run's record, which must fit into a frame. */
-export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
 /** The error of a phase, the reason of an abort and the reason why an agent is not ready are cut to this length. */
 export const MAX_REASON_LENGTH = 2000;
-/** The setup or teardown of a plan without a script may take this long. A script has k6's options for that. */
-export const FLOW_PHASE_TIMEOUT_MS = 600_000;
 /**
  * The swarm waits this much longer for a phase than its timeout, and this long for a teardown to begin. The value must
  * cover the takeover from a silent member. A larger one keeps clients waiting when no majority is left.

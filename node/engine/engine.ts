@@ -20,7 +20,6 @@ import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
-export { phaseTimeoutMs } from "./threads/phase.ts";
 export type { SpawnWorker } from "./threads/spawn.ts";
 
 export interface EngineOptions extends EngineListener, Pick<ToolEngineOptions, "python" | "gather"> {

@@ -109,15 +109,6 @@ export const MAX_LOG_LINES_PER_SECOND = 50;
 /** A log line or the reason of an abort is cut to this many characters, because it travels between agents. */
 export const MAX_LOG_LINE_LENGTH = 8192;
 
-/** The result of setup is part of the run's record, which every agent receives, so a larger one delays the start. */
-export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
-
-/**
- * The setup or teardown of a flow fails after this long. Its requests have their own timeouts, so only long loops and
- * pauses reach this one. A script sets its timeouts in its options.
- */
-export const FLOW_PHASE_TIMEOUT_MS = 600_000;
-
 /**
  * A VU waits this long for iteration numbers or unique rows that another agent is about to hand over. It then goes on
  * without them. With less, a slow handover gives a script large numbers. With more, an agent that gets none idles longer.

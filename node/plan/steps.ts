@@ -80,38 +80,28 @@ export function phaseScenario(
   };
 }
 
-/** What an average iteration does. It is an estimate unless `isExact` is true. */
-export interface Estimate {
-  readonly requests: number;
-  readonly thinkMs: number;
-  /** This is false if the flow depends on values that are known only at run time. */
-  readonly isExact: boolean;
+/**
+ * Estimates the requests of an average iteration. It takes a condition to hold half of the time, and a loop of unknown
+ * length to have one round.
+ */
+export function averageRequests(flow: readonly Step[]): number {
+  return flow.reduce((sum, step) => sum + requestsOfStep(step), 0);
 }
 
-/** The estimate takes a condition to hold half of the time, and a loop of unknown length to have one round. */
-export function estimateOf(flow: readonly Step[]): Estimate {
-  return weighted(flow.map((step) => [1, estimateOfStep(step)]));
-}
-
-function estimateOfStep(step: Step): Estimate {
+function requestsOfStep(step: Step): number {
   switch (step.kind) {
     case "request":
-      return { requests: 1, thinkMs: 0, isExact: true };
-    case "think":
-      return { requests: 0, thinkMs: (step.minMs + step.maxMs) / 2, isExact: step.template === undefined };
+      return 1;
     case "choose": {
       const total = step.branches.reduce((sum, { weight }) => sum + weight, 0);
-      return weighted(step.branches.map(({ weight, flow }) => [weight / total, estimateOf(flow)]));
+      return step.branches.reduce((sum, { weight, flow }) => sum + (weight / total) * averageRequests(flow), 0);
     }
     case "if":
-      return { ...weighted([step.flow, step.otherwise].map((flow) => [0.5, estimateOf(flow)])), isExact: false };
-    case "loop": {
-      const rounds = fixedRounds(step);
-      const estimate = weighted([[rounds ?? 1, estimateOf(step.flow)]]);
-      return rounds === null ? { ...estimate, isExact: false } : estimate;
-    }
+      return (averageRequests(step.flow) + averageRequests(step.otherwise)) / 2;
+    case "loop":
+      return (fixedRounds(step) ?? 1) * averageRequests(step.flow);
     default:
-      return estimateOf(flowsIn(step).flatMap(([, flow]) => flow));
+      return averageRequests(flowsIn(step).flatMap(([, flow]) => flow));
   }
 }
 
@@ -120,12 +110,4 @@ export function fixedRounds(loop: LoopStep): number | null {
   if (loop.while !== undefined || loop.until !== undefined) return null;
   const rounds = typeof loop.count === "number" ? loop.count : Array.isArray(loop.over) ? loop.over.length : null;
   return rounds === null ? null : Math.min(rounds, loop.max);
-}
-
-function weighted(parts: readonly (readonly [factor: number, Estimate])[]): Estimate {
-  return {
-    requests: parts.reduce((sum, [factor, { requests }]) => sum + factor * requests, 0),
-    thinkMs: parts.reduce((sum, [factor, { thinkMs }]) => sum + factor * thinkMs, 0),
-    isExact: parts.every(([, { isExact }]) => isExact),
-  };
 }

@@ -1,6 +1,7 @@
 // Encodes sets of view positions for the wire, as a bit field or as the gaps between positions, whichever is shorter.
 
 import type { Bitset } from "../core/frame.ts";
+import { bitsOf as bitsIn } from "../core/view/bitset.ts";
 import { MAX_POSITIONS } from "./bounds.ts";
 import { bytes, invalid, list, type Loose } from "./check.ts";
 
@@ -71,13 +72,6 @@ function gapsWithin(set: Bitset, limitBytes: number): number[] | null {
     }
   }
   return gaps;
-}
-
-/** Counts the set bits of a word by divide and conquer (Warren, Hacker's Delight, 5-1). */
-function bitsIn(word: number): number {
-  const pairs = word - ((word >>> 1) & 0x55555555);
-  const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
-  return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 function bitsOf(set: Bitset, sizeBytes: number): Uint8Array {

@@ -2,8 +2,9 @@
 // form.
 
 import type { Frame } from "../core/frame.ts";
-import { LOGS, MAX_PHASE_ATTEMPTS, MAX_REASON_LENGTH, MAX_SETUP_DATA_BYTES } from "../core/limits.ts";
+import { LOGS, MAX_PHASE_ATTEMPTS, MAX_REASON_LENGTH } from "../core/limits.ts";
 import { ABORT_CAUSES, type Absence, LOG_LEVELS, type PhaseRecord, type RunControl } from "../core/records.ts";
+import { MAX_SETUP_DATA_BYTES } from "../plan/phase-limits.ts";
 import {
   choice,
   count,

@@ -8,7 +8,7 @@ import { allRequestsOf } from "../../node/plan/requests.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
 import { variableNames } from "../../node/plan/schema/data.ts";
 import { secretNames } from "../../node/plan/secret-names.ts";
-import { estimateOf } from "../../node/plan/steps.ts";
+import { averageRequests } from "../../node/plan/steps.ts";
 import { forSeeds } from "../support/random.ts";
 import { errorsOf, flow, HEAD, plan } from "./plan-text.ts";
 
@@ -164,10 +164,7 @@ test("names, files, secrets, variables, estimates and --target reach every step"
   assert.deepEqual(secretNames(plan), ["a", "b", "c"]);
   assert.deepEqual([...variableNames(document).used].sort(), ["flag", "login", "term"]);
   const [{ flow, tables, vuTables }] = plan.scenarios;
-  assert.deepEqual(
-    [tables, vuTables, estimateOf(flow)],
-    [["terms"], ["logins"], { requests: 4.25, thinkMs: 3000, isExact: true }],
-  );
+  assert.deepEqual([tables, vuTables, averageRequests(flow)], [["terms"], ["logins"], 4.25]);
 });
 
 test("a plan with any one value replaced is accepted or refused, and never breaks the parser", () => {

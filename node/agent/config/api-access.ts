@@ -1,6 +1,6 @@
 // Validates who may reach an agent's API. Beyond loopback it needs tokens, and TLS from the agent or from an ingress.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import type { HostPort } from "../../mesh/discovery.ts";
 import { isLoopback } from "./loopback.ts";
 
@@ -25,20 +25,23 @@ export interface ApiAccess {
 export function checkApiAccess(config: ApiAccessConfig, api: HostPort | null): ApiAccess {
   const { apiTokenFile: tokenFile = null, apiCert: certFile = null, apiKey: keyFile = null, apiHosts = [] } = config;
   if ((certFile === null) !== (keyFile === null))
-    throw invalid("--api-cert and --api-key go together", "give the certificate and its private key, each in PEM");
+    throw invalidConfig(
+      "--api-cert and --api-key go together",
+      "give the certificate and its private key, each in PEM",
+    );
   const tls = certFile === null || keyFile === null ? null : { certFile, keyFile };
   const hosts = apiHosts.map(checkHost);
   if (hosts.length > 0 && tokenFile === null)
-    throw invalid("--api-host opens the API to other machines, so it needs tokens", "add --api-token-file FILE");
+    throw invalidConfig("--api-host opens the API to other machines, so it needs tokens", "add --api-token-file FILE");
   if (api === null || isLoopback(api.host)) return { tokenFile, tls, hosts };
   if (tokenFile === null) {
-    throw invalid(
+    throw invalidConfig(
       `without tokens the API has no authentication, so it listens on loopback only, not on ${api.host}`,
       "keep --api on 127.0.0.1 and reach it with `--to k8s://NAMESPACE`, `kubectl port-forward` or `ssh -L`, or add --api-token-file FILE",
     );
   }
   if (tls === null && hosts.length === 0) {
-    throw invalid(
+    throw invalidConfig(
       `the API on ${api.host} would receive its tokens unencrypted`,
       "add --api-cert FILE and --api-key FILE, or name the ingress that terminates TLS: --api-host loadswarm.example.com",
     );
@@ -49,12 +52,8 @@ export function checkApiAccess(config: ApiAccessConfig, api: HostPort | null): A
 function checkHost(host: string): string {
   const name = host.toLowerCase();
   if (!name.includes("*") && URL.parse(`http://${name}`)?.hostname === name) return name;
-  throw invalid(
+  throw invalidConfig(
     `--api-host ${JSON.stringify(host)} is not a host name`,
     "give the name in full, without a scheme, port or path: --api-host loadswarm.example.com",
   );
-}
-
-function invalid(message: string, hint: string): LoadswarmError {
-  return new LoadswarmError("CONFIG_INVALID", message, hint);
 }

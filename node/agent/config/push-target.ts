@@ -1,6 +1,6 @@
 // Validates the URL and the interval of a metrics push. Remote write and OTLP share these checks.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 
 /** A push interval below one second is most likely a mistyped unit, because rates are computed over several pushes. */
 export const MIN_INTERVAL_MS = 1000;
@@ -16,10 +16,13 @@ export interface UrlHints {
 export function checkPushUrl(text: string, option: string, { example, login }: UrlHints): URL {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) {
-    throw invalid(`${option} ${JSON.stringify(withoutLogin(text))} is not an HTTP URL`, `for example: ${example}`);
+    throw invalidConfig(
+      `${option} ${JSON.stringify(withoutLogin(text))} is not an HTTP URL`,
+      `for example: ${example}`,
+    );
   }
   if (url.username !== "" || url.password !== "") {
-    throw invalid(`${option} contains a user or password, which would appear in process lists and logs`, login);
+    throw invalidConfig(`${option} contains a user or password, which would appear in process lists and logs`, login);
   }
   return url;
 }
@@ -27,11 +30,7 @@ export function checkPushUrl(text: string, option: string, { example, login }: U
 /** Throws CONFIG_INVALID if the push interval is shorter than one second. */
 export function checkPushInterval(intervalMs: number, option: string): void {
   if (!(intervalMs >= MIN_INTERVAL_MS))
-    throw invalid(`${option} is below a second`, "choose 1s or more; the default is 5s");
-}
-
-export function invalid(message: string, hint: string): LoadswarmError {
-  return new LoadswarmError("CONFIG_INVALID", message, hint);
+    throw invalidConfig(`${option} is below a second`, "choose 1s or more; the default is 5s");
 }
 
 /** Makes an invalid URL safe to print by hiding everything before an @, which may be a password. */

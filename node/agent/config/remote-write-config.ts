@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
@@ -18,7 +18,7 @@ import {
 } from "../../outputs/remote-write/receiver-settings.ts";
 import { QUEUE } from "../../outputs/remote-write/send-queue.ts";
 import type { HistogramMode } from "../../outputs/remote-write/series-table.ts";
-import { checkPushInterval, checkPushUrl, invalid } from "./push-target.ts";
+import { checkPushInterval, checkPushUrl } from "./push-target.ts";
 
 /** These are the remote write settings as the user gave them. Null and empty values mean "not set". */
 export interface RemoteWriteConfig {
@@ -75,10 +75,14 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
   checkPushInterval(config.intervalMs, "--remote-write-interval");
   const pair = (config.certFile === null) === (config.keyFile === null);
   if (!pair)
-    throw invalid("--remote-write-cert and --remote-write-key must be used together", "give both files, or neither");
+    throw invalidConfig(
+      "--remote-write-cert and --remote-write-key must be used together",
+      "give both files, or neither",
+    );
   const { names = REMOTE_WRITE_DEFAULTS.names, trendStats: list = REMOTE_WRITE_DEFAULTS.trendStats } = config;
   const trendStats = trendStatsOf(list);
-  if (trendStats === null) throw invalid(`${JSON.stringify(list)} is not a list of trend statistics`, TREND_STATS_HINT);
+  if (trendStats === null)
+    throw invalidConfig(`${JSON.stringify(list)} is not a list of trend statistics`, TREND_STATS_HINT);
   return {
     names: oneOf(names, ["loadswarm", "k6", "both"], "--remote-write-names"),
     trendStats,
@@ -106,14 +110,14 @@ function headersOf(entries: readonly string[]): Record<string, string> {
   for (const entry of entries) {
     const [, name = "", value = ""] = /^([!#$%&'*+.^_`|~\w-]+)=(.*)$/.exec(entry) ?? [];
     if (name === "" || /[^\t\x20-\x7e]/.test(value)) {
-      throw invalid(
+      throw invalidConfig(
         // The error omits the header's value, which may be a secret and would end up in logs.
         `--remote-write-header ${JSON.stringify(/^[^=:\s]*/.exec(entry)![0])} is not a valid header`,
         "write NAME=VALUE, for example X-Scope-OrgID=team-a",
       );
     }
     if (OWN_HEADERS.includes(name.toLowerCase())) {
-      throw invalid(
+      throw invalidConfig(
         `the header ${name} belongs to the protocol and cannot be overridden`,
         "leave it out; to authenticate, use --remote-write-token-file or --remote-write-user",
       );
@@ -131,7 +135,7 @@ function identityOf(
   if (!auth) return {};
   const cloud = oneOf(auth, ["sigv4", "azure"], "--remote-write-auth");
   if (user !== null || tokenFile !== null)
-    throw invalid("--remote-write-auth cannot be used with a user or a token file", "give only one of them");
+    throw invalidConfig("--remote-write-auth cannot be used with a user or a token file", "give only one of them");
   return { identity: cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env)) : azureIdentity(env) };
 }
 
@@ -143,9 +147,12 @@ function awsVariablesOf(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 /** The credential files are read again before every push, because service account tokens rotate at run time. */
 function authorizationOf({ user, passwordFile, tokenFile }: RemoteWriteConfig): ReceiverSettings["authorization"] {
   if (user !== null && tokenFile !== null)
-    throw invalid("--remote-write-user and --remote-write-token-file cannot both be used", "give only one of them");
+    throw invalidConfig(
+      "--remote-write-user and --remote-write-token-file cannot both be used",
+      "give only one of them",
+    );
   if ((user === null) !== (passwordFile === null)) {
-    throw invalid(
+    throw invalidConfig(
       "--remote-write-user and --remote-write-password-file must be used together",
       "give both, or neither",
     );
@@ -169,7 +176,7 @@ function authorizationOf({ user, passwordFile, tokenFile }: RemoteWriteConfig): 
 function bearer(text: string, file: string): string {
   const token = text.trim();
   if (/^[\x21-\x7e]+$/.test(token)) return `Bearer ${token}`;
-  throw invalid(
+  throw invalidConfig(
     `--remote-write-token-file ${file} does not contain a valid token`,
     "put a single token in the file, on one line",
   );
@@ -226,6 +233,6 @@ function readSecret(file: string, flag: string): string {
 function oneOf<T extends string>(text: string, choices: readonly T[], flag: string): T {
   const found = choices.find((choice) => choice === text);
   if (found === undefined)
-    throw invalid(`${flag} ${JSON.stringify(text)} is not a valid value`, `choose one of ${choices.join(", ")}`);
+    throw invalidConfig(`${flag} ${JSON.stringify(text)} is not a valid value`, `choose one of ${choices.join(", ")}`);
   return found;
 }

@@ -34,8 +34,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     id,
   ]);
   io.stdout.write(textTable(["  NAME", "ZONE", "STATE", "WEIGHT", "SHARE", "API", "ID"], members));
-  // An older agent does not say whether it has a quorum.
-  if ("quorum" in swarm && swarm.quorum === false) {
+  if (swarm.quorum === false) {
     const unreachable = swarm.members.filter(({ state }) => state === "unreachable").length;
     io.stdout.write(`\nno quorum: ${unreachable} of ${members.length} members are unreachable\n${NO_QUORUM}`);
   }

@@ -9,6 +9,7 @@ import { placeOf } from "../../plan/protocols/checks.ts";
 import { allRequestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Check, Plan, RequestStep, Step } from "../../plan/types.ts";
+import { counted } from "../../summary/format.ts";
 import { hintFor } from "../../summary/hints.ts";
 import type { Style } from "./body-lines.ts";
 import { checkLine, shortened } from "./check-line.ts";
@@ -255,8 +256,4 @@ function newTally(): Tally {
 function count(tally: Tally, passed: boolean): void {
   tally.total++;
   if (!passed) tally.failed++;
-}
-
-function counted(total: number, noun: string): string {
-  return `${total} ${noun}${total === 1 ? "" : "s"}`;
 }

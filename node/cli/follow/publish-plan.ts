@@ -18,13 +18,8 @@ import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
-/**
- * A publication is repeated only for as long as a swarm waits before it starts a run. With an older agent, the run of an
- * attempt whose response was lost may have ended later, and the plan would run twice.
- */
+/** A publication is repeated only for as long as a swarm waits before it starts a run. */
 const RETRY_FOR_MS = 2000;
-/** An agent below this protocol level would start a second run of an active plan for a key that joins. */
-const JOIN_KEY_LEVEL = 2;
 
 export interface Publication {
   /** Errors in the plan name this file. */
@@ -50,15 +45,12 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   if (loadThreads > 0) warnAboutVus(plan.plan, loadThreads, io);
   await upload(caller, plan.blobs);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
-  // The response alone cannot tell whose run it is: older agents do not send `created`, and it is false for our own run
-  // if the response to an earlier attempt was lost.
+  // The response alone cannot tell whose run it is: `created` is false for our own run too if the response to an
+  // earlier attempt was lost.
   const runsBefore = await fetchRuns(caller).catch(unlessRefused);
   const failuresBefore = client.failures;
   // A permit has a key in it.
-  const isOutdated = swarm?.members.some(
-    ({ id, protocolLevel = 0 }) => id === swarm.self && protocolLevel < JOIN_KEY_LEVEL,
-  );
-  const ownKey = permit === null && isOutdated !== true ? newJoinKey() : null;
+  const ownKey = permit === null ? newJoinKey() : null;
   const response = await post(caller, { ...publication, key: key ?? ownKey }, permit);
   if (typeof response.run !== "string") {
     const message = `the server at ${client.current} is not an agent`;
@@ -77,21 +69,9 @@ function unlessRefused(error: unknown): null {
 }
 
 async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPlan["blobs"]): Promise<void> {
+  const headers = { "content-type": "application/octet-stream" };
   for (const [sha256, body] of blobs) {
-    try {
-      const headers = { "content-type": "application/octet-stream" };
-      await caller({
-        method: "PUT",
-        path: `/api/v1/blobs/${sha256}`,
-        headers,
-        body,
-        timeoutMs: transferMs(body.length),
-      });
-    } catch (error) {
-      if (!(error instanceof RefusedError && error.status === 404)) throw error;
-      const hint = "Upgrade all agents to the version of this command.";
-      throw new LoadswarmError("PLAN_INVALID", "the agent is too old to take scripts and files", hint, error);
-    }
+    await caller({ method: "PUT", path: `/api/v1/blobs/${sha256}`, headers, body, timeoutMs: transferMs(body.length) });
   }
 }
 

@@ -1,6 +1,6 @@
 // Reads objects and forwards ports with the user's kubectl, which knows every way to log in to a cluster.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import {
@@ -157,22 +157,21 @@ export class Kubectl {
 
 /** Checks the context here, because without a cluster kubectl would try localhost:8080 and complain about that. */
 function contextIn(config: Kubeconfig, wanted: string | null, env: Io["env"]): string | null {
-  const invalid = (message: string, hint: string) => new LoadswarmError("CONFIG_INVALID", message, hint);
   const contexts = config.contexts ?? [];
   if (contexts.length === 0) {
     if (wanted === null && env["KUBERNETES_SERVICE_HOST"]) return null;
-    throw invalid(
+    throw invalidConfig(
       `there is no kubeconfig with a context in ${env["KUBECONFIG"] || "~/.kube/config"}`,
       "Get one from your cluster's provider or administrator, or name its file in KUBECONFIG.",
     );
   }
   const name = wanted ?? config["current-context"] ?? "";
   const choose = `Choose one with --kube-context: ${contexts.map((each) => each.name).join(", ")}`;
-  if (name === "") throw invalid("the kubeconfig has no current context", choose);
+  if (name === "") throw invalidConfig("the kubeconfig has no current context", choose);
   const chosen = contexts.find((each) => each.name === name);
-  if (chosen === undefined) throw invalid(`the kubeconfig has no context ${name}`, choose);
+  if (chosen === undefined) throw invalidConfig(`the kubeconfig has no context ${name}`, choose);
   if (config.clusters?.some((each) => each.name === chosen.context?.cluster && each.cluster?.server)) return name;
-  throw invalid(
+  throw invalidConfig(
     `the context ${name} names no cluster that the kubeconfig has`,
     "Get the kubeconfig again from your cluster's provider, or choose another context with --kube-context.",
   );

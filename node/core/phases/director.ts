@@ -2,6 +2,7 @@
 // absent from it, and who runs its teardown. Only the first member in the run's hash order decides, and only under a
 // lease. Every decision goes into the run's record, so the next member continues if that one is lost.
 
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import {
@@ -16,7 +17,7 @@ import {
   STRAGGLER_MS,
 } from "../limits.ts";
 import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
-import { mergeAbsences, phaseTimeoutMs } from "../runs/phase-record.ts";
+import { mergeAbsences } from "../runs/phase-record.ts";
 import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import { canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";

@@ -1,11 +1,11 @@
 // Handles this agent's own part in one run that must be prepared: it becomes ready, runs the phases for which the
 // run's record names it, and reports on both.
 
+import { MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { PhaseResult } from "../events.ts";
-import { MAX_REASON_LENGTH, MAX_SETUP_DATA_BYTES, RETURN_LEAD_MS } from "../limits.ts";
+import { MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
-import { phaseTimeoutMs } from "../runs/phase-record.ts";
 import { isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { OwnReport } from "./own-report.ts";
 

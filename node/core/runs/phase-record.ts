@@ -1,14 +1,10 @@
 // Provides pure functions on the parts of a run record that concern its preparation, its setup and its teardown.
 
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../../tools/table.ts";
-import { FLOW_PHASE_TIMEOUT_MS, MAX_ABSENCES } from "../limits.ts";
-import type { Absence, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
-
-/** Returns how long a phase may take, or null if the plan does not have it. */
-export function phaseTimeoutMs(plan: Plan, phase: Phase): number | null {
-  return plan.script?.[`${phase}TimeoutMs`] ?? (plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS);
-}
+import { MAX_ABSENCES } from "../limits.ts";
+import type { Absence, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 
 const mayUseSecrets = new WeakMap<Plan, boolean>();
 

@@ -1,5 +1,6 @@
 // Provides pure functions on a run record: when its load ends, and how two versions of it merge.
 
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
@@ -11,7 +12,7 @@ import {
   PHASE_SLACK_MS,
 } from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
-import { needsTeardown, phasesText, phaseTimeoutMs, withPhases } from "./phase-record.ts";
+import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
 /** A run has ended this long after its graceful stop, even if some agents have not reported that they are done. */

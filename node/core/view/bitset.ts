@@ -58,7 +58,7 @@ export function count(set: Bitset): number {
   return total;
 }
 
-/** Returns the number of set bits in a 32-bit word. */
+/** Counts the set bits of a 32-bit word by divide and conquer (Warren, Hacker's Delight, 5-1). */
 export function bitsOf(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);

@@ -2,11 +2,11 @@
 
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../../tools/table.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
-import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES } from "../limits.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -26,10 +26,6 @@ export interface PhaseOptions {
   readonly signal: AbortSignal;
   onLog(lines: readonly LogLine[]): void;
   onSamples?(batch: SampleBatch): void;
-}
-
-export function phaseTimeoutMs(plan: Plan, phase: Phase): number {
-  return plan.script?.[`${phase}TimeoutMs`] ?? FLOW_PHASE_TIMEOUT_MS;
 }
 
 export function failedPhase(error: string): PhaseResult {
@@ -52,13 +48,14 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
 
 function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: PhaseOptions): Promise<PhaseEnd> {
   const { signal, onSamples } = options;
+  const timeoutMs = phaseTimeoutMs(plan, phase) ?? FLOW_PHASE_TIMEOUT_MS;
   const { promise, resolve } = Promise.withResolvers<PhaseEnd>();
   const fail = (why: string): void => resolve(failedPhase(`${phase} ${why}`));
   const cancel = (): void => fail(typeof signal.reason === "string" ? `was stopped: ${signal.reason}` : "was stopped");
   let timer: NodeJS.Timeout | undefined;
   thread.on("message", (message: FromPhase) => {
     // The timeout begins when the code has loaded, so that a busy machine does not use it up.
-    if (message.kind === "ready") timer = setTimeout(resolve, phaseTimeoutMs(plan, phase), timedOut(plan, phase));
+    if (message.kind === "ready") timer = setTimeout(resolve, timeoutMs, timedOut(plan, phase, timeoutMs));
     else if (message.kind === "log") log.add(message.line);
     else if (message.kind === "left-out") log.leaveOut(message.lines);
     else if (message.kind === "samples") onSamples?.(message.batch);
@@ -75,10 +72,10 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
   });
 }
 
-function timedOut(plan: Plan, phase: Phase): PhaseEnd {
+function timedOut(plan: Plan, phase: Phase, timeoutMs: number): PhaseEnd {
   const remedy = toolOf(plan).isScript ? `; the option ${phase}Timeout allows more` : "";
   return {
-    ...failedPhase(`${phase} timed out after ${phaseTimeoutMs(plan, phase) / 1000} s${remedy}`),
+    ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s${remedy}`),
     timedOut: true,
   };
 }

@@ -102,13 +102,18 @@ export function refuseGiven(
   throw new FlagError(flag, `${flag} is only for ${onlyFor}`, hints.get(given.name) ?? "Leave the flag out.");
 }
 
-/** Returns the values of `env.NAME`. As in k6, `-e NAME` without a value sets an empty one. */
+/** Returns the values of `env.NAME`. */
 export function variablesOf({ env = [] }: SourceValues, system: Environment): Environment {
-  const given = env.map((entry) => {
+  const hint = "Write -e NAME=VALUE. An environment of an Artillery file is chosen with --environment NAME.";
+  return { ...system, ...givenVariables(env, hint) };
+}
+
+/** As in k6, `-e NAME` without a value sets an empty one. */
+export function givenVariables(entries: readonly string[], hint = "Write -e NAME=VALUE."): Record<string, string> {
+  const given = entries.map((entry) => {
     const [name = "", ...value] = entry.split("=");
     if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
-    const hint = "Write -e NAME=VALUE. An environment of an Artillery file is chosen with --environment NAME.";
     throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, hint);
   });
-  return { ...system, ...Object.fromEntries(given) };
+  return Object.fromEntries(given);
 }

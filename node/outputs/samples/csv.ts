@@ -1,10 +1,11 @@
 // The output `csv`: one row for each sample, with a column for each system tag.
 
+import { invalidConfig } from "../../common/errors.ts";
 import { type Pairs, type SampleSeries, systemTagsOf } from "../../metrics/samples/sample.ts";
 import { cached, type OutputContext, type PlannedOutput, type SampleOutput } from "./output.ts";
 import { SampleFile } from "./sample-file.ts";
 import { microsecondsOf, rfc3339 } from "./times.ts";
-import { intervalMsOf, invalid, variablesOf } from "./variables.ts";
+import { intervalMsOf, variablesOf } from "./variables.ts";
 
 type TimeFormat = (atMs: number) => string;
 
@@ -27,14 +28,20 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
     const [, key = "", value] = /^([^=]*)=(.+)$/s.exec(pair) ?? [];
     const name = Object.entries(KEYS).find(([known]) => known === key.replace("_", "").toLowerCase())?.[1];
     if (name === undefined)
-      throw invalid(`--out csv does not take "${pair}"`, "Write csv=FILE, or csv=fileName=FILE,timeFormat=rfc3339.");
+      throw invalidConfig(
+        `--out csv does not take "${pair}"`,
+        "Write csv=FILE, or csv=fileName=FILE,timeFormat=rfc3339.",
+      );
     settings[name] = value!;
   }
   const { FILENAME: file = "file.csv", TIME_FORMAT: format = "unix", SAVE_INTERVAL: interval = "1s" } = settings;
   // Rows are written as they arrive, which is sooner than any usual interval asks for.
   intervalMsOf(interval, "the save interval of --out csv");
   if (!Object.hasOwn(TIME_FORMATS, format))
-    throw invalid(`--out csv has no time format "${format}"`, `Choose one of ${Object.keys(TIME_FORMATS).join(", ")}.`);
+    throw invalidConfig(
+      `--out csv has no time format "${format}"`,
+      `Choose one of ${Object.keys(TIME_FORMATS).join(", ")}.`,
+    );
   const columns = systemTagsOf(context.plan.script?.options).filter((tag) => tag !== "vu" && tag !== "iter");
   return { file, open: () => csvOutput(new SampleFile(file, context), columns, TIME_FORMATS[format]!) };
 }

@@ -1,7 +1,8 @@
 // Reads the settings of the output `influxdb` from its URL and the K6_INFLUXDB_ variables.
 
+import { invalidConfig } from "../../common/errors.ts";
 import type { OutputContext } from "./output.ts";
-import { booleanOf, intervalMsOf, invalid, variablesOf } from "./variables.ts";
+import { booleanOf, intervalMsOf, variablesOf } from "./variables.ts";
 
 export type FieldKind = "string" | "bool" | "float" | "int";
 
@@ -46,13 +47,16 @@ export function influxSettingsOf(argument: string, context: OutputContext): Infl
   const given = { ...variablesOf("K6_INFLUXDB_", NAMES, context), ...fromUrl(argument) };
   const address = URL.parse(given.ADDR ?? "http://localhost:8086");
   if (address === null || !/^(https?|udp):$/.test(address.protocol) || (address.protocol === "udp:" && !address.port))
-    throw invalid("the address of --out influxdb must begin with http:// or https://, or be udp://HOST:PORT", EXAMPLE);
+    throw invalidConfig(
+      "the address of --out influxdb must begin with http:// or https://, or be udp://HOST:PORT",
+      EXAMPLE,
+    );
   const { USERNAME: user = decoded(address.username), PASSWORD: password = decoded(address.password) } = given;
   const { PRECISION: precision = "ns", PROXY: proxy = null } = given;
   if (!Object.hasOwn(PRECISIONS, precision))
-    throw invalid(`--out influxdb has no precision "${precision}"`, "Choose one of ns, us, ms, s, m, h.");
+    throw invalidConfig(`--out influxdb has no precision "${precision}"`, "Choose one of ns, us, ms, s, m, h.");
   if (proxy !== null && !/^https?:$/.test(URL.parse(proxy)?.protocol ?? ""))
-    throw invalid("K6_INFLUXDB_PROXY is not an HTTP URL", "For example: http://proxy:3128");
+    throw invalidConfig("K6_INFLUXDB_PROXY is not an HTTP URL", "For example: http://proxy:3128");
   return {
     address: `${address.protocol}//${address.host}${address.pathname.replace(/\/$/, "")}`,
     proxy,
@@ -73,7 +77,7 @@ export function influxSettingsOf(argument: string, context: OutputContext): Infl
 function fromUrl(text: string): Given {
   const url = URL.parse(text, "none://");
   const plain = text.includes("://") ? null : /^\/?([^:?]*)(\?.*)?$/s.exec(text);
-  if (plain === null && !url?.host) throw invalid("--out influxdb does not have a valid URL", EXAMPLE);
+  if (plain === null && !url?.host) throw invalidConfig("--out influxdb does not have a valid URL", EXAMPLE);
   const given: Given = {};
   const path = plain?.[1] ?? url!.pathname;
   const database = plain?.[1] ?? path.slice(path.lastIndexOf("/") + 1);
@@ -84,7 +88,7 @@ function fromUrl(text: string): Given {
   const query = new URLSearchParams(plain === null ? url!.search : plain[2]);
   for (const key of query.keys()) {
     if (!Object.hasOwn(PARAMETERS, key))
-      throw invalid(`--out influxdb has no parameter "${key}"`, `It has ${Object.keys(PARAMETERS).join(", ")}.`);
+      throw invalidConfig(`--out influxdb has no parameter "${key}"`, `It has ${Object.keys(PARAMETERS).join(", ")}.`);
     given[PARAMETERS[key as keyof typeof PARAMETERS]] = query.getAll(key).join(",");
   }
   return given;
@@ -96,13 +100,13 @@ function decoded(text: string): string {
 
 function countOf(text: string, name: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw invalid(`${name} of --out influxdb must be a positive whole number`, "");
+  throw invalidConfig(`${name} of --out influxdb must be a positive whole number`, "");
 }
 
 function fieldOf(entry: string): [string, FieldKind] {
   const [name = "", kind] = entry.split(":");
   if (/^(string|bool|float|int)$/.test(kind || "string")) return [name, (kind || "string") as FieldKind];
-  throw invalid(
+  throw invalidConfig(
     `--out influxdb has no type "${kind}" for the field ${name}`,
     "Choose one of string, bool, float, int.",
   );

@@ -1,6 +1,7 @@
 // The output `opentelemetry`: the totals of the whole swarm with k6's names, by OTLP over gRPC or HTTP.
 
 import { ownVersion } from "../../agent/version.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { Totals } from "../../metrics/samples/totals.ts";
 import { Collector } from "../otlp/collector.ts";
 import { GrpcCollector } from "../otlp/grpc-collector.ts";
@@ -8,7 +9,7 @@ import { boundOf, encodeTotals } from "../otlp/k6-messages.ts";
 import { partialSuccessOf } from "../otlp/messages.ts";
 import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
 import { MAX_SERIES, overflowText } from "./prometheus.ts";
-import { booleanOf, intervalMsOf, invalid, variablesOf } from "./variables.ts";
+import { booleanOf, intervalMsOf, variablesOf } from "./variables.ts";
 
 const NAMES = `SERVICE_NAME SERVICE_VERSION METRIC_PREFIX FLUSH_INTERVAL EXPORT_INTERVAL HEADERS
   EXPORTER_PROTOCOL EXPORTER_TYPE SINGLE_COUNTER_FOR_RATE
@@ -44,7 +45,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
   const hasOneRateCounter = booleanOf(given["SINGLE_COUNTER_FOR_RATE"] ?? "true", "K6_OTEL_SINGLE_COUNTER_FOR_RATE");
   const naming = { resource, prefix: given["METRIC_PREFIX"] ?? "", hasOneRateCounter };
   const collector = collectorOf(given, io.env);
-  if (collector.warnings.length > 0) throw invalid(`--out opentelemetry: ${collector.warnings[0]}`, "");
+  if (collector.warnings.length > 0) throw invalidConfig(`--out opentelemetry: ${collector.warnings[0]}`, "");
   return {
     open: () => exporting(collector, (totals) => encodeTotals(totals.all(), naming, Date.now()), intervalMs, warn),
   };
@@ -53,7 +54,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
 function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
   const protocol = given["EXPORTER_PROTOCOL"] ?? given["EXPORTER_TYPE"] ?? "grpc";
   if (!["grpc", "http", "http/protobuf"].includes(protocol))
-    throw invalid(`K6_OTEL_EXPORTER_PROTOCOL cannot be "${protocol}"`, "Choose grpc or http/protobuf.");
+    throw invalidConfig(`K6_OTEL_EXPORTER_PROTOCOL cannot be "${protocol}"`, "Choose grpc or http/protobuf.");
   const kind = protocol === "grpc" ? "GRPC" : "HTTP";
   const endpoint = given[`${kind}_EXPORTER_ENDPOINT`] ?? `localhost:${kind === "GRPC" ? 4317 : 4318}`;
   const insecure = given[`${kind}_EXPORTER_INSECURE`] ?? env["OTEL_EXPORTER_OTLP_INSECURE"];
@@ -62,7 +63,7 @@ function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
     `${scheme}://${endpoint}/${(given["HTTP_EXPORTER_URL_PATH"] ?? "v1/metrics").replace(/^\//, "")}`,
   );
   if (url === null || /[/@]/.test(endpoint))
-    throw invalid(`K6_OTEL_${kind}_EXPORTER_ENDPOINT must be HOST:PORT`, "Leave out the scheme and the path.");
+    throw invalidConfig(`K6_OTEL_${kind}_EXPORTER_ENDPOINT must be HOST:PORT`, "Leave out the scheme and the path.");
   const variables: Record<string, string | undefined> = { ...env };
   for (const [own, name] of Object.entries(STANDARD))
     if (given[own] !== undefined) variables[`OTEL_EXPORTER_OTLP_METRICS_${name}`] = given[own];

@@ -1,6 +1,6 @@
 // Reads the K6_ variables of one output, and warns about those that it does not know.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { truthOf } from "../../common/truth.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import type { OutputContext } from "./output.ts";
@@ -25,15 +25,11 @@ export function variablesOf<N extends string>(
 export function intervalMsOf(text: string, what: string): number {
   const read = readDuration(/^\d+$/.test(text) ? Number(text) : text);
   if (read.ok && read.value > 0) return read.value;
-  throw invalid(`${what} ${read.ok ? "must be more than 0" : read.message}`, "For example: 5s");
+  throw invalidConfig(`${what} ${read.ok ? "must be more than 0" : read.message}`, "For example: 5s");
 }
 
 export function booleanOf(text: string | undefined, what: string): boolean {
   const truth = truthOf(text || "false");
   if (truth !== null) return truth;
-  throw invalid(`${what} must be true or false`, "");
-}
-
-export function invalid(message: string, hint: string): LoadswarmError {
-  return new LoadswarmError("CONFIG_INVALID", message, hint);
+  throw invalidConfig(`${what} must be true or false`, "");
 }

@@ -1,6 +1,7 @@
 // Converts the texts that variables have put into a message, where ProtoJSON wants another kind of value.
 
 import type { Field, Type } from "protobufjs";
+import { isMap, mapValues } from "../syntax/is-map.ts";
 import { ANY, typeOfUrl } from "./any.ts";
 
 /** Matches the message types that ProtoJSON accepts as a string. */
@@ -13,7 +14,7 @@ export function fieldNamed(type: Type, name: string): Field | undefined {
 
 /** Returns a copy in which a text is read as JSON if it stands for a boolean, an enum number, a list or a message. */
 export function coerced(type: Type, message: unknown): unknown {
-  if (!isObject(message)) return message;
+  if (!isMap(message)) return message;
   const actual = type.fullName === ANY ? typeOfUrl(type.root, message["@type"]) : type;
   if (actual === null || actual.fullName.startsWith(".google.protobuf.")) return message;
   return mapValues(message, (written, name) => {
@@ -22,7 +23,7 @@ export function coerced(type: Type, message: unknown): unknown {
     if (!field.repeated && !field.map) return coercedValue(field, written);
     const all = parsed(written);
     if (Array.isArray(all)) return all.map((each) => coercedValue(field, each));
-    return isObject(all) ? mapValues(all, (each) => coercedValue(field, each)) : all;
+    return isMap(all) ? mapValues(all, (each) => coercedValue(field, each)) : all;
   });
 }
 
@@ -38,15 +39,4 @@ function parsed(value: unknown): unknown {
   } catch {
     return value;
   }
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-export function mapValues(
-  values: Readonly<Record<string, unknown>>,
-  change: (value: unknown, key: string) => unknown,
-): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, change(value, key)]));
 }

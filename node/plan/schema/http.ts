@@ -2,7 +2,7 @@
 
 import { parseAddressRanges } from "../syntax/address-ranges.ts";
 import { bad, good, type Read, shown } from "../syntax/read-result.ts";
-import { type Schema, flag, leaf, list, oneOf, optional, readInteger, struct } from "../syntax/schema-kit.ts";
+import { flag, integer, leaf, list, oneOf, optional, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** A deeper pipeline would measure the target's queue instead of the target. */
@@ -14,10 +14,6 @@ const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
 export const MAX_REDIRECTS = 20;
 const MAX_ADDRESS_RANGES = 1_000;
-
-function integer(min: number, max: number, description: string): Schema {
-  return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
-}
 
 /** A bare number is refused, because servers state this timeout in seconds and other durations take milliseconds. */
 function readIdleTimeout(input: unknown): Read<unknown> {
@@ -65,9 +61,9 @@ const ENTRIES = {
   ),
   streams: optional(
     integer(
+      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Default: `1`.",
       1,
       MAX_STREAMS,
-      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Default: `1`.",
     ),
   ),
   client: optional(
@@ -78,9 +74,9 @@ const ENTRIES = {
   ),
   pipelining: optional(
     integer(
+      "The number of HTTP/1.1 requests that may await a response on one connection. Default: `1`.",
       1,
       MAX_PIPELINING,
-      "The number of HTTP/1.1 requests that may await a response on one connection. Default: `1`.",
     ),
   ),
   close: optional(
@@ -116,10 +112,10 @@ const ENTRIES = {
   ),
   redirects: optional(
     integer(
-      0,
-      MAX_REDIRECTS,
       "The maximum number of redirects that a request follows, and only to targets of the plan. A request that needs " +
         "more fails. Default: `0`, which makes a redirect the response.",
+      0,
+      MAX_REDIRECTS,
     ),
   ),
   cookies: optional(

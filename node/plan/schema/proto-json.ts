@@ -4,9 +4,9 @@
 import { createRequire } from "node:module";
 import type { Field, Message, Type } from "protobufjs";
 import { ANY, typeOfUrl, withOpaqueTypes } from "../protobuf/any.ts";
-import { coerced, fieldNamed, mapValues, WRITTEN_AS_STRING } from "../protobuf/coerce.ts";
+import { coerced, fieldNamed, WRITTEN_AS_STRING } from "../protobuf/coerce.ts";
 import { type Defaults, fromPlainJson, type PlainType, plainTypeOf, toPlainJson } from "../protobuf/plain.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { isMap, mapValues } from "../syntax/is-map.ts";
 import type { Read } from "../syntax/read-result.ts";
 import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder, stringsIn } from "../syntax/template.ts";
 import { type Selection, select } from "./proto-path.ts";

@@ -1,7 +1,7 @@
 // Builds the canonical form of a plan, which is the same for all equivalent ways of writing it. The hash of the
 // canonical document identifies the plan.
 
-import { isMap } from "./is-map.ts";
+import { isMap, mapValues } from "./is-map.ts";
 import { NESTED_FLOWS } from "./step-tree.ts";
 
 /**
@@ -54,8 +54,4 @@ function sorted(
 ): Record<string, unknown> {
   const keys = Object.keys(map).sort();
   return Object.fromEntries(keys.map((key) => [key, change(key, map[key])]));
-}
-
-function mapValues(map: Record<string, unknown>, change: (value: unknown) => unknown): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, change(value)]));
 }

@@ -1,5 +1,6 @@
 // Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes the body.
 
+import { percentDecoded } from "../../common/percent-decoded.ts";
 import type { Exchange, Setup } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
@@ -127,15 +128,7 @@ export class GrpcExchange implements Exchange {
     if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
     if (name === "grpc-status" && this.#sentCode !== null) return this.#sentCode;
     const value = this.http.header(name) ?? this.http.trailer?.(name) ?? null;
+    // This is the only metadata value that gRPC percent-encodes.
     return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
-  }
-}
-
-/** Decodes `grpc-message`, the only metadata value that gRPC percent-encodes. */
-function percentDecoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
   }
 }

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_SETUP_DATA_BYTES, NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
+import { NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
+import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
 import { exitCode } from "../../../node/summary/exit-code.ts";
 import { NOW, plan } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";

@@ -2,7 +2,7 @@
 // server.
 
 import { curveOf } from "../../../plan/schedule/curve.ts";
-import { estimateOf, mapRequests, requestsIn } from "../../../plan/steps.ts";
+import { averageRequests, mapRequests, requestsIn } from "../../../plan/steps.ts";
 import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario } from "../../../plan/types.ts";
 import { rowOf, type Stub } from "../../../protocols/table.ts";
 
@@ -91,8 +91,7 @@ function repeating({ order: _order, ...table }: Plan["data"][string]): Plan["dat
 /** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
 function initialRequestRate({ scenarios }: Plan): number {
   const requests = (one: Scenario) =>
-    initialIterationRate(one) *
-    estimateOf(mapRequests(one.flow, (step) => (canWarmUp(step) ? step : NO_REQUEST))).requests;
+    initialIterationRate(one) * averageRequests(mapRequests(one.flow, (step) => (canWarmUp(step) ? step : NO_REQUEST)));
   return scenarios.reduce((sum, one) => sum + requests(one), 0);
 }
 

@@ -2,114 +2,62 @@
 // first.
 
 import type { OnReadOpts, Socket } from "node:net";
-import { Bag } from "../../../engine/base/bag.ts";
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import { CLIENT_CLOSED } from "../../../engine/base/error-details.ts";
-import type { TargetGuard } from "../../../engine/base/guard.ts";
-import type { OpenCount } from "../../../engine/base/open-count.ts";
-import type { RequestError } from "../../../engine/base/outcome.ts";
 import { SLICE_BYTES } from "../../../engine/base/request-body.ts";
-import { type Endpoint, endpointOf, openSocket, type Route } from "../../../engine/base/socket.ts";
-import { ConnectQueue } from "../connect-queue.ts";
-import type { Pool, IdleReaper } from "../idle-reaper.ts";
-import { IdleTimeout } from "../idle-timeout.ts";
+import { openSocket } from "../../../engine/base/socket.ts";
+import { OriginPool, type PoolOptions } from "../origin-pool.ts";
 import type { Http1Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";
 import { HeadCache } from "./head-cache.ts";
 import { RequestEncoder } from "./request.ts";
 
-export interface OriginOptions {
-  readonly guard: TargetGuard;
-  readonly count: OpenCount;
-  readonly idleReaper: IdleReaper;
-  readonly readBuffer: Buffer;
-  readonly route: Route;
+export interface OriginOptions extends PoolOptions {
   /** The pipelining depth: how many requests on one connection may await their responses at the same time. */
   readonly depth: number;
 }
 
-export class Origin implements ConnectionOwner, Pool {
-  readonly readBuffer: Buffer;
+export class Origin extends OriginPool<Connection, Http1Call> implements ConnectionOwner {
   readonly headCache: HeadCache;
-  readonly idleTimeout: IdleTimeout;
   readonly encoder: RequestEncoder;
-  readonly refusal: RequestError | null;
-  readonly #url: URL;
   readonly #options: OriginOptions;
-  readonly #endpoint: Endpoint;
   readonly #depth: number;
-  /** The connections that can take a request. Closed ones are removed lazily. */
-  #free: Connection[] = [];
-  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
-  readonly #open: Bag<Connection>;
-  /** The connections of a VU's pool. It is null in the shared pool. */
-  readonly #own: Set<Connection> | null;
-  readonly #connectQueue: ConnectQueue<Http1Call>;
-  #isClosed = false;
 
-  /** The pool of a VU takes everything but its connections from the `shared` pool. */
   constructor(url: URL, options: OriginOptions, shared: Origin | null = null) {
-    const { guard, readBuffer, depth, route } = options;
-    this.#url = url;
+    super(url, options, shared);
     this.#options = options;
-    this.#open = shared === null ? new Bag() : shared.#open;
-    this.#own = shared === null ? null : new Set();
-    this.#endpoint = shared === null ? endpointOf(url, guard, () => this.connections(), route) : shared.#endpoint;
-    this.readBuffer = readBuffer;
     this.headCache = shared?.headCache ?? new HeadCache();
-    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
-    this.encoder = shared?.encoder ?? new RequestEncoder(url.host, this.#endpoint.forwardingProxy);
-    this.refusal = this.#endpoint.refusal;
-    this.#depth = depth;
-    this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
+    this.encoder = shared?.encoder ?? new RequestEncoder(url.host, this.endpoint.forwardingProxy);
+    this.#depth = options.depth;
   }
 
   forUser(): Origin {
-    return new Origin(this.#url, this.#options, this);
+    return new Origin(this.url, this.#options, this);
   }
 
   send(call: Http1Call): void {
     const connection = this.#take(call, this.#needsOwnConnection(call));
-    if (connection === null) this.#connectQueue.enqueue(call);
-    else this.#assign(connection, call);
+    if (connection === null) this.connectQueue.enqueue(call);
+    else this.assign(connection, call);
   }
 
   retry(call: Http1Call): void {
-    if (this.#isClosed) return call.fail(CLIENT_CLOSED);
+    if (this.isClosed) return call.fail(CLIENT_CLOSED);
     call.retry();
-    this.#connectQueue.enqueue(call);
+    this.connectQueue.enqueue(call);
   }
 
   open(onread: OnReadOpts): Socket {
-    const socket = openSocket(this.#endpoint, onread);
-    this.#connectQueue.trackHandshake(socket);
+    const socket = openSocket(this.endpoint, onread);
+    this.connectQueue.trackHandshake(socket);
     return socket;
   }
 
   hasRoom(connection: Connection): void {
-    if (!this.#connectQueue.isEmpty && this.#serveQueue(connection)) return;
+    if (!this.connectQueue.isEmpty && this.#serveQueue(connection)) return;
     if (connection.isFree || !this.#takesMore(connection)) return;
     connection.isFree = true;
-    this.#free.push(connection);
-  }
-
-  forget(connection: Connection): void {
-    this.#own?.delete(connection);
-    if (this.#open.delete(connection)) this.#options.count.end();
-  }
-
-  connections(): readonly Connection[] {
-    return this.#open.all();
-  }
-
-  prune(): void {
-    this.#free = this.#free.filter(({ isClosed }) => !isClosed);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#connectQueue.fail(CLIENT_CLOSED);
-    for (const connection of this.#own ?? this.#open.all()) connection.close();
+    this.free.push(connection);
   }
 
   /**
@@ -120,11 +68,11 @@ export class Origin implements ConnectionOwner, Pool {
     while (this.#takesMore(connection) && connection.isUsable(monotonicMs())) {
       this.#withhold(connection);
       const isEmpty = connection.load === 0;
-      const call = this.#connectQueue.next((first) => isEmpty || !this.#needsOwnConnection(first));
-      if (call === null) return !this.#connectQueue.isEmpty;
+      const call = this.connectQueue.next((first) => isEmpty || !this.#needsOwnConnection(first));
+      if (call === null) return !this.connectQueue.isEmpty;
       // If the connection is not open yet, it checks whether the request may begin when it opens.
       if (connection.isReady && !call.resumeAfterWait()) continue;
-      this.#assign(connection, call);
+      this.assign(connection, call);
       return true;
     }
     return false;
@@ -134,7 +82,7 @@ export class Origin implements ConnectionOwner, Pool {
   #withhold(connection: Connection): void {
     if (!connection.isFree) return;
     connection.isFree = false;
-    this.#free.splice(this.#free.indexOf(connection), 1);
+    this.free.splice(this.free.indexOf(connection), 1);
   }
 
   #takesMore({ isClosed, isRetired, isExclusive, load }: Connection): boolean {
@@ -145,7 +93,11 @@ export class Origin implements ConnectionOwner, Pool {
     return this.#depth === 1 || !call.isIdempotent || call.message.sizeBytes > SLICE_BYTES;
   }
 
-  #assign(connection: Connection, call: Http1Call): void {
+  protected newConnection(): Connection {
+    return new Connection(this, this.endpoint.isTls);
+  }
+
+  protected assign(connection: Connection, call: Http1Call): void {
     // The target reads nothing after a request with `connection: close` (RFC 9112, 9.6).
     connection.isExclusive = this.#needsOwnConnection(call) || call.message.closes;
     connection.carry(call, this.#depth > 1);
@@ -154,7 +106,7 @@ export class Origin implements ConnectionOwner, Pool {
 
   /** Takes the most recently used connection from the free list. With `isExclusive`, the connection must be empty. */
   #take({ startMs, request }: Http1Call, isExclusive: boolean): Connection | null {
-    const free = this.#free;
+    const free = this.free;
     for (let i = free.length - 1; i >= 0; i--) {
       const connection = free[i]!;
       const isUsable = connection.isUsable(startMs, request.http?.idleTimeoutMs);
@@ -166,14 +118,5 @@ export class Origin implements ConnectionOwner, Pool {
       if (!connection.isRetired && !connection.idle.becomesWitness()) connection.close();
     }
     return null;
-  }
-
-  #connect(): Connection {
-    const connection = new Connection(this, this.#endpoint.isTls);
-    this.#open.add(connection);
-    this.#own?.add(connection);
-    this.#options.count.begin();
-    this.#options.idleReaper.watch();
-    return connection;
   }
 }

@@ -2,10 +2,9 @@
 // buffer for all reads.
 
 import { Deadlines } from "../../../engine/base/deadlines.ts";
-import type { Call, Driver, HttpOptions, Sink } from "../../../engine/base/driver.ts";
+import type { Call, Driver, Sink } from "../../../engine/base/driver.ts";
 import type { TargetGuard } from "../../../engine/base/guard.ts";
 import type { OpenCount } from "../../../engine/base/open-count.ts";
-import type { Route } from "../../../engine/base/socket.ts";
 import { Unsent } from "../../../engine/base/unsent-exchange.ts";
 import { UserPools } from "../../../engine/base/user-pools.ts";
 import { IdleReaper } from "../idle-reaper.ts";
@@ -17,21 +16,20 @@ import type { Http2Request } from "./duplex.ts";
 import { Origin } from "./origin.ts";
 
 export class Http2Client implements Driver {
-  readonly #guard: TargetGuard;
-  readonly #count: OpenCount;
   readonly #origins: Pools<Origin>;
   readonly #deadlines = new Deadlines();
   readonly #idleReaper = new IdleReaper(() => this.#origins.all());
-  /** All connections can share this buffer, because each read is fully processed before the next one starts. */
-  readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
   constructor(guard: TargetGuard, count: OpenCount, users = new UserPools()) {
-    this.#guard = guard;
-    this.#count = count;
+    // All connections can share the buffer, because each read is fully processed before the next one starts.
+    const common = { guard, count, idleReaper: this.#idleReaper, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
     this.#origins = new Pools(
       users,
       ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
-      (url, route, http) => this.#createOrigin(url, route, http),
+      (url, route, { streams = 1, version }) => {
+        const protocols = version === "auto" ? ["h2", "http/1.1"] : ["h2"];
+        return new Origin(new URL(url), { ...common, route, streams, protocols });
+      },
     );
   }
 
@@ -49,17 +47,5 @@ export class Http2Client implements Driver {
     for (const origin of this.#origins.all()) origin.close();
     this.#origins.clear();
     this.#idleReaper.stop();
-  }
-
-  #createOrigin(url: string, route: Route, { streams = 1, version }: HttpOptions): Origin {
-    return new Origin(new URL(url), {
-      guard: this.#guard,
-      count: this.#count,
-      idleReaper: this.#idleReaper,
-      readBuffer: this.#readBuffer,
-      route,
-      streams,
-      protocols: version === "auto" ? ["h2", "http/1.1"] : ["h2"],
-    });
   }
 }

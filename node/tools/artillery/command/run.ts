@@ -126,8 +126,6 @@ function reporting(
     ...(isQuiet && { "summary-mode": "disabled", progress: silentProgress(io) }),
     beside: output === null ? undefined : (source) => periods.follow(source),
     async afterRun(summary, { stdout }) {
-      if (summary.artillery === undefined && summary.requests.total > 0 && summary.setup?.outcome !== "failed")
-        warn("the agent that made the summary is of an older release, so Artillery's counters are incomplete", io);
       const aggregate = periodOf(totalsOf(summary, test), ...spanOf(summary));
       const results = resultsOf(checks, aggregate);
       unmet = results.filter(({ isMet, isStrict }) => isStrict && !isMet).map(({ text }) => `ensure failed: ${text}`);

@@ -1,6 +1,7 @@
 // Holds what the loader, the load engine and the command line all need to know about Artillery: its names and its
 // durations.
 
+import { percentDecoded } from "../../../common/percent-decoded.ts";
 import { codeOfReason } from "../../../common/reasons.ts";
 
 /** The flags, the engines and the plugins follow this release. */
@@ -34,19 +35,11 @@ export function endpointName(url: string, name: unknown, target: string, options
     URL_PARTS.exec(target)!,
   ];
   const written = (path || "/") + (options["stripQueryString"] ? "" : query);
-  const base = (host === ownHost ? "" : host) + (port === ownPort ? "" : port) + unescaped(written);
+  const base = (host === ownHost ? "" : host) + (port === ownPort ? "" : port) + percentDecoded(written);
   return name ? `${base} (${String(name)})` : base;
 }
 
 const URL_PARTS = /^(?:\w+:\/\/(?:[^/@]*@)?([^/:?#]*)(:\d+)?)?([^?#]*)([^#]*)/;
-
-function unescaped(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
 
 /** Artillery always loads metrics-by-endpoint. `plugins` is the section of the file. */
 export function endpointOptions(plugins: Readonly<Record<string, unknown>>): Record<string, unknown> {

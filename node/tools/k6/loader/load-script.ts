@@ -3,6 +3,7 @@
 import { basename, dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
+import { givenVariables } from "../../../loader/options/checks.ts";
 import {
   picked,
   systemVariables,
@@ -199,17 +200,6 @@ function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan
     );
   for (const warning of parsed.warnings) warnOf(inTermsOfOptions(warning, parts.options));
   return { plan: parsed.plan, document: parsed.document, warnings: [], blobs };
-}
-
-/** As in k6, `-e NAME` without a value sets an empty one. */
-function givenVariables(entries: readonly string[]): Variables {
-  return Object.fromEntries(
-    entries.map((entry) => {
-      const [name = "", ...value] = entry.split("=");
-      if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
-      throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, "Write -e NAME=VALUE.");
-    }),
-  );
 }
 
 function nameOf(file: string): string {

@@ -3,9 +3,9 @@
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Phase, PhaseResult } from "../../../engine/base/resources.ts";
-import { MAX_SETUP_DATA_BYTES } from "../../../engine/limits.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
+import { MAX_SETUP_DATA_BYTES } from "../../../plan/phase-limits.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import { scriptOf } from "./load-script.ts";

@@ -1,5 +1,7 @@
 // Downloads a module that a script imports by its URL.
 
+import { boundedBody } from "../../../../common/bounded-body.ts";
+
 /** A larger limit lets a wrong URL take more memory and time before it is refused. */
 export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
 
@@ -21,14 +23,12 @@ export async function download(url: string, timeoutMs = TIMEOUT_MS): Promise<Dow
       await response.body?.cancel();
       throw new Error(response.ok ? "it redirects to a URL without TLS" : `the server answered ${response.status}`);
     }
-    const chunks: Uint8Array[] = [];
-    let sizeBytes = 0;
-    for await (const chunk of response.body ?? []) {
-      sizeBytes += chunk.length;
-      if (sizeBytes > MAX_MODULE_BYTES) throw new Error(`it is larger than ${MAX_MODULE_BYTES / 2 ** 20} MiB`);
-      chunks.push(chunk);
-    }
-    return { text: Buffer.concat(chunks).toString(), url: response.url };
+    const body = await boundedBody(
+      response.body,
+      MAX_MODULE_BYTES,
+      `it is larger than ${MAX_MODULE_BYTES / 2 ** 20} MiB`,
+    );
+    return { text: body.toString(), url: response.url };
   } catch (error) {
     if (signal.aborted) throw new Error(`it did not arrive within ${timeoutMs / 1000} s`, { cause: error });
     if (!(error instanceof TypeError && error.cause instanceof Error)) throw error;

@@ -1,5 +1,6 @@
 // Cuts a script's scenarios down to k6's execution segment, so that processes with different segments add up to the test.
 
+import { sum } from "../../../../core/summary/sums.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
 import { type Entries, OptionError } from "./values.ts";
 
@@ -113,8 +114,4 @@ function fractionOf(text: string, suffix: string): Fraction {
 
 function greatestDivisor(a: number, b: number): number {
   return b === 0 ? a : greatestDivisor(b, a % b);
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((all, one) => all + one, 0);
 }

@@ -1,5 +1,6 @@
 // Builds the methods with which an element reports its attributes, its link and its related elements.
 
+import { percentDecoded } from "../../../../common/percent-decoded.ts";
 import type { Page } from "./element.ts";
 import { attribute, descendants, documentOf, elementsAlong, matching, type Node } from "./tree.ts";
 
@@ -42,14 +43,6 @@ const URL_PARTS =
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { http: "80", https: "443", ftp: "21" };
 
-function decoded(text = ""): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
 function linkPart(read: (parts: Record<string, string | undefined>) => string | undefined): Property {
   return (node, page) => {
     const href = attribute(node, "href");
@@ -58,18 +51,18 @@ function linkPart(read: (parts: Record<string, string | undefined>) => string | 
 }
 
 export const LINK_PARTS: Properties = {
-  hash: linkPart(({ hash }) => decoded(hash)),
+  hash: linkPart(({ hash }) => percentDecoded(hash)),
   host: linkPart(({ scheme = "", host, hostname, port }) => (port === DEFAULT_PORTS[scheme] ? hostname : host)),
   hostname: linkPart(({ hostname }) => hostname),
   origin: linkPart(({ scheme, host = "" }) => scheme && `${scheme}://${host}`),
-  password: linkPart(({ password }) => decoded(password)),
+  password: linkPart(({ password }) => percentDecoded(password)),
   pathname: linkPart(({ scheme, path = "" }) =>
-    path === "" || path.startsWith("/") ? decoded(path) : scheme === undefined ? `/${decoded(path)}` : "",
+    path === "" || path.startsWith("/") ? percentDecoded(path) : scheme === undefined ? `/${percentDecoded(path)}` : "",
   ),
   port: linkPart(({ port }) => port),
   protocol: linkPart(({ scheme }) => scheme ?? ":"),
   search: linkPart(({ search }) => search),
-  username: linkPart(({ user }) => decoded(user)),
+  username: linkPart(({ user }) => percentDecoded(user)),
 };
 
 export const below = (node: Node, selector: string): Node[] => descendants(node, matching(selector));

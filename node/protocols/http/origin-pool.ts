@@ -1,0 +1,87 @@
+// Holds what the HTTP/1.1 and HTTP/2 pools of one origin (scheme, host and port) have in common: opening, counting and
+// closing connections. Each of them decides which connection takes a request.
+
+import type { Renewable } from "../../engine/base/address-book.ts";
+import { Bag } from "../../engine/base/bag.ts";
+import { CLIENT_CLOSED } from "../../engine/base/error-details.ts";
+import type { TargetGuard } from "../../engine/base/guard.ts";
+import type { OpenCount } from "../../engine/base/open-count.ts";
+import type { RequestError } from "../../engine/base/outcome.ts";
+import { type Endpoint, endpointOf, type Route } from "../../engine/base/socket.ts";
+import type { HttpCall } from "./call.ts";
+import { ConnectQueue } from "./connect-queue.ts";
+import type { IdleReaper, Pool, ReapableConnection } from "./idle-reaper.ts";
+import { IdleTimeout } from "./idle-timeout.ts";
+
+export interface PoolOptions {
+  readonly guard: TargetGuard;
+  readonly count: OpenCount;
+  readonly idleReaper: IdleReaper;
+  readonly readBuffer: Buffer;
+  readonly route: Route;
+}
+
+type Pooled = ReapableConnection & Renewable & { readonly isClosed: boolean };
+
+export abstract class OriginPool<Connection extends Pooled, Call extends HttpCall> implements Pool {
+  readonly readBuffer: Buffer;
+  readonly idleTimeout: IdleTimeout;
+  readonly refusal: RequestError | null;
+  protected readonly url: URL;
+  protected readonly endpoint: Endpoint;
+  protected readonly connectQueue: ConnectQueue<Call>;
+  /** The connections that can take a request. Those that have filled up or closed are removed lazily. */
+  protected free: Connection[] = [];
+  protected isClosed = false;
+  readonly #options: PoolOptions;
+  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  readonly #open: Bag<Connection>;
+  /** The connections of a VU's pool. It is null in the shared pool. */
+  readonly #own: Set<Connection> | null;
+
+  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  constructor(url: URL, options: PoolOptions, shared: OriginPool<Connection, Call> | null) {
+    const { guard, readBuffer, route } = options;
+    this.url = url;
+    this.#options = options;
+    this.#open = shared === null ? new Bag() : shared.#open;
+    this.#own = shared === null ? null : new Set();
+    this.endpoint = shared?.endpoint ?? endpointOf(url, guard, () => this.connections(), route);
+    this.readBuffer = readBuffer;
+    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
+    this.refusal = this.endpoint.refusal;
+    this.connectQueue = new ConnectQueue(this.endpoint.isTls, (call) => this.assign(this.#connect(), call));
+  }
+
+  forget(connection: Connection): void {
+    this.#own?.delete(connection);
+    if (this.#open.delete(connection)) this.#options.count.end();
+  }
+
+  connections(): readonly Connection[] {
+    return this.#open.all();
+  }
+
+  prune(): void {
+    this.free = this.free.filter(({ isClosed }) => !isClosed);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.connectQueue.fail(CLIENT_CLOSED);
+    for (const connection of this.#own ?? this.#open.all()) connection.close();
+  }
+
+  protected abstract newConnection(): Connection;
+
+  protected abstract assign(connection: Connection, call: Call): void;
+
+  #connect(): Connection {
+    const connection = this.newConnection();
+    this.#open.add(connection);
+    this.#own?.add(connection);
+    this.#options.count.begin();
+    this.#options.idleReaper.watch();
+    return connection;
+  }
+}
