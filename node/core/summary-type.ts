@@ -171,7 +171,8 @@ export interface Summary {
   plannedSeconds?: number;
   /** The origins that the plan sends load to. For a script, these are up to 20 of those that it has used so far. */
   targets?: string[];
-  agents: { planned: number; reported: number; lost: number; coverage: number };
+  /** `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. It is absent if none was. */
+  agents: { planned: number; reported: number; lost: number; coverage: number; shortOfCpu?: string[] };
   /**
    * While the run is running, this lists its 200 busiest agents, the busiest first. `load` is the utilisation of an
    * agent's busiest load thread in the last second, from 0 to 1.

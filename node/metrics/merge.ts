@@ -92,6 +92,7 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
     ...nonEmpty({ series: mergeSeries(a.series ?? [], b.series ?? []) }),
     ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
     ...nonEmpty({ unready: mergeUnready(a.unready ?? [], b.unready ?? []) }),
+    ...nonEmpty({ shortOfCpu: mergeMembers(a.shortOfCpu ?? [], b.shortOfCpu ?? []) }),
     ...nonEmpty({ loads: mergeLoads(a.loads ?? [], b.loads ?? []) }),
     ...nonEmpty({ recent: mergeIntervals(a.recent ?? [], b.recent ?? []).slice(-RECENT_SECONDS) }),
   };
@@ -111,6 +112,10 @@ function mergeUnready(a: readonly Unready[], b: readonly Unready[]): Unready[] {
     [...a, ...b],
     (left, right) => compare(left.member, right.member) || compare(left.reason, right.reason),
   );
+}
+
+function mergeMembers(a: readonly string[], b: readonly string[]): string[] {
+  return [...new Set([...a, ...b])].sort(compare).slice(0, MAX_LOADS);
 }
 
 function mergeLoads(a: readonly MemberLoad[], b: readonly MemberLoad[]): MemberLoad[] {

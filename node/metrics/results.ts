@@ -145,6 +145,8 @@ export interface Totals {
   readonly refusals?: readonly Refusal[];
   /** This lists some of the agents that were not ready for the run. It is absent if all were. */
   readonly unready?: readonly Unready[];
+  /** This lists up to `MAX_LOADS` of the agents that were short of CPU, by id. It is absent if none was. */
+  readonly shortOfCpu?: readonly string[];
   /** This lists the busiest of the agents that have not finished. It is absent if it is empty. */
   readonly loads?: readonly MemberLoad[];
   /** A run with wider intervals also has its latest seconds, each with its number as its index. It is absent if empty. */

@@ -28,6 +28,7 @@ const EXPLAINERS = {
   "not observed": failedScrapes,
   "from another run": foreignMessages,
   "not followed": unobservedMessages,
+  "short of CPU": shortOfCpu,
   "not ready": unreadyAgents,
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
@@ -124,6 +125,16 @@ function unreadyAgents({ unready = [] }: Summary): string[] {
   return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
     return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}: ${reason}`;
   });
+}
+
+/** A warning names this many agents, so that it stays short in a large swarm. */
+const MAX_NAMED = 10;
+
+function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
+  if (names.length === 0) return [];
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
+  const who = `${names.length === 1 ? "agent" : "agents"} ${names.slice(0, MAX_NAMED).join(", ")}${more}`;
+  return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
 }
 
 /** A table that ran out is missing load, and is explained there. */

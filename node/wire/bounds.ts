@@ -107,6 +107,7 @@ function totals(of: string): Record<string, number> {
     [`${of}.status`]: 1000,
     [`${of}.refusals`]: MAX_REFUSALS,
     [`${of}.unready`]: MAX_REFUSALS,
+    [`${of}.shortOfCpu`]: MAX_LOADS,
     [`${of}.loads`]: MAX_LOADS,
     [`${of}.recent`]: MAX_POINTS,
     // The limit is doubled because a newer version may have more error kinds.

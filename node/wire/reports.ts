@@ -29,6 +29,7 @@ import {
   messages,
   number,
   text,
+  texts,
 } from "./check.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 
@@ -73,6 +74,7 @@ export function totalsToWire(totals: Totals): Loose {
     errors: totals.errors,
     refusals: totals.refusals,
     unready: totals.unready,
+    shortOfCpu: totals.shortOfCpu,
     loads: totals.loads,
     recent: totals.recent?.map(pointToWire),
     series: totals.series && seriesToWire(totals.series),
@@ -107,6 +109,7 @@ export function totalsFromWire(wire: Loose): Totals {
     ...nonEmpty({ series: seriesFromWire(message(wire, "series")) }),
     ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
     ...nonEmpty({ unready: messages(wire, "unready").map(unreadyFromWire) }),
+    ...nonEmpty({ shortOfCpu: texts(wire, "shortOfCpu") }),
     ...nonEmpty({ loads: messages(wire, "loads").map(loadFromWire) }),
     ...nonEmpty({ recent: messages(wire, "recent").map(secondFromWire) }),
   };

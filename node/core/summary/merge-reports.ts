@@ -48,6 +48,7 @@ export interface Merged {
   readonly errors: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
   readonly unready: readonly Unready[];
+  readonly shortOfCpu: readonly MemberId[];
   readonly loads: NonNullable<Totals["loads"]>;
   readonly intervals: readonly Interval[];
   readonly recent: readonly Interval[];
@@ -91,6 +92,7 @@ export function merge(
     errors: errorsOf(readings, released),
     refusals: totals.refusals ?? [],
     unready: totals.unready ?? [],
+    shortOfCpu: totals.shortOfCpu ?? [],
     loads: totals.loads ?? [],
     recent: totals.recent ?? [],
     delivery: delivery?.rows ?? null,

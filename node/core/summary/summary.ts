@@ -129,7 +129,7 @@ export function summarise(
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
     ...plannedOf(plan, merged),
-    agents,
+    agents: { ...agents, ...shortOfCpuOf(members, merged) },
     ...(!isFinal(clock) && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
@@ -337,6 +337,10 @@ function agentsOf(
     lost: taking.filter(isLost).length + [...reported].filter(isForgotten).length,
     coverage: planned.size === 0 ? 1 : round(reported.size / planned.size),
   };
+}
+
+function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["agents"], "shortOfCpu"> {
+  return shortOfCpu.length === 0 ? {} : { shortOfCpu: shortOfCpu.map((id) => members.get(id)?.name || id).sort() };
 }
 
 /**
