@@ -12,6 +12,10 @@ export interface Place {
 const FORBIDDEN = /User "(.*?)" cannot (\w+) resource "([\w/]+)"/;
 export const NOT_LOGGED_IN =
   /You must be logged in|\(Unauthorized\)|: Unauthorized|getting credentials|provide credentials/;
+/** This matches an entry of kubectl's log. One of several lines has its value between `=<` and ` >`. */
+const LOG_ENTRY = /[EWI]\d{4} \d\d:\d\d:.*(?:\n(?:\t| >).*)*\n?/g;
+/** A plug-in that fails with a stack trace must not flood the terminal. Its last lines say most. */
+const MAX_ADVICE_LINES = 20;
 
 export function placeText({ namespace, context }: Place): string {
   return `the namespace ${namespace}${context === null ? "" : ` of the context ${context}`}`;
@@ -21,10 +25,17 @@ export function kubectlText({ namespace, context }: Place, args: string): string
   return `kubectl ${context === null ? "" : `--context ${context} `}-n ${namespace} ${args}`;
 }
 
+export function withoutLog(stderr: string): string {
+  return stderr.replace(LOG_ENTRY, "");
+}
+
+function linesOf(text: string): string[] {
+  return text.split(/\r?\n/).filter((line) => line.trim() !== "");
+}
+
 /** Returns kubectl's own reason. It logs each attempt first, and a plug-in may add advice afterwards. */
 export function reasonIn(stderr: string): string {
-  const lines = stderr.split(/\r?\n/).filter((line) => line.trim() !== "");
-  const own = lines.filter((line) => !/^[EWI]\d{4} /.test(line));
+  const [lines, own] = [linesOf(stderr), linesOf(withoutLog(stderr))];
   const line = own.findLast((each) => /^(error|Unable to|The connection)/i.test(each)) ?? own.at(-1) ?? lines.at(-1);
   return line?.replace(/^error: /, "").trim() ?? "kubectl gave no reason";
 }
@@ -44,8 +55,16 @@ export function lastingFailure(stderr: string, place: Place): LoadswarmError | n
   return new LoadswarmError("UNAUTHORIZED", `access to ${placeText(place)} is refused: ${reasonIn(stderr)}`, hint);
 }
 
-export function notLoggedIn(reason: string, place: Place): LoadswarmError {
-  const hint = `Log in to the cluster again, until this works: ${kubectlText(place, "get pods")}`;
+/** Returns what a plug-in or its `installHint` told the user. kubectl runs a failing plug-in several times. */
+export function adviceIn(stderr: string): string[] {
+  const reason = reasonIn(stderr);
+  return [...new Set(linesOf(withoutLog(stderr)))].filter((line) => !line.includes(reason)).slice(-MAX_ADVICE_LINES);
+}
+
+/** `advice` replaces the usual remedy, because logging in does not help if a plug-in is not even installed. */
+export function notLoggedIn(reason: string, place: Place, advice: readonly string[] = []): LoadswarmError {
+  const remedy = advice.length === 0 ? "Log in to the cluster again, until" : `${advice.join("\n")}\nThen check that`;
+  const hint = `${remedy} this works: ${kubectlText(place, "get pods")}`;
   return new LoadswarmError("UNAUTHORIZED", `kubectl is not logged in for ${placeText(place)}: ${reason}`, hint);
 }
 

@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
+import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
 import type { Io } from "../../common/io.ts";
 
@@ -19,13 +20,16 @@ export class KubectlProcess {
   readonly #child: ChildProcess;
   readonly #leadsGroup: boolean;
 
-  /** With `hasTerminal`, an authentication plug-in can ask the user. Without it, Ctrl-C does not reach the process. */
-  constructor(args: readonly string[], env: Io["env"], hasTerminal: boolean, onStdout: (text: string) => void) {
+  /**
+   * A credential plug-in can always ask the user through stdin if that is a terminal. Only in the foreground can it
+   * also open /dev/tty, and only there does Ctrl-C reach the process.
+   */
+  constructor(args: readonly string[], env: Io["env"], isForeground: boolean, onStdout: (text: string) => void) {
     const { LOADSWARM_TOKEN: _token, ...others } = env;
-    this.#leadsGroup = !hasTerminal && process.platform !== "win32";
+    this.#leadsGroup = !(isForeground && isatty(0)) && process.platform !== "win32";
     this.#child = spawn(process.execPath, [TETHER, ...args], {
       env: others,
-      stdio: [hasTerminal ? "inherit" : "ignore", "pipe", "pipe", "ipc"],
+      stdio: [isatty(0) ? "inherit" : "ignore", "pipe", "pipe", "ipc"],
       detached: this.#leadsGroup,
       windowsHide: true,
     });

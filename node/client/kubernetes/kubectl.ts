@@ -4,6 +4,7 @@ import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import {
+  adviceIn,
   kubectlText,
   lastingFailure,
   NOT_LOGGED_IN,
@@ -11,17 +12,14 @@ import {
   type Place,
   placeText,
   reasonIn,
+  withoutLog,
 } from "./failures.ts";
 import { KubectlProcess } from "./kubectl-process.ts";
+import { KubectlWatch, LOGIN_TIMEOUT_MS } from "./kubectl-watch.ts";
 
 /** kubectl waits for minutes for an API server that is silent. Listing thousands of pods takes far less than this. */
 const READ_TIMEOUT_MS = 30_000;
-/** A plug-in that has written something may be waiting for the user to log in. */
-const LOGIN_TIMEOUT_MS = 300_000;
-/** What a plug-in writes is shown once kubectl has run for this long. Before that it may only be part of an error. */
-const PROMPT_AFTER_MS = 2000;
-const PROMPT_EVERY_MS = 250;
-/** A forward to a silent node never opens, so this delays the move to the next pod. It must allow for a slow plug-in. */
+/** A forward to a silent node never opens, so this delays the move to the next pod. */
 const FORWARD_TIMEOUT_MS = 10_000;
 /** A list of 10,000 pods is shorter. */
 const MAX_OUTPUT_LENGTH = 256 * 2 ** 20;
@@ -33,7 +31,8 @@ export interface Forward {
 
 interface Kubeconfig {
   readonly "current-context"?: string;
-  readonly contexts?: readonly { name: string; context?: { cluster?: string } }[] | null;
+  readonly contexts?: readonly { name: string; context?: { cluster?: string; user?: string } }[] | null;
+  readonly users?: readonly { name: string; user?: { exec?: { command?: string } } }[] | null;
   readonly clusters?: readonly { name: string; cluster?: { server?: string } }[] | null;
 }
 
@@ -51,9 +50,15 @@ export class KubectlError extends LoadswarmError {
 export class Kubectl {
   readonly place: Place;
   readonly #io: Io;
+  /** This is the command of the context's credential plug-in, if it has one. */
+  readonly #plugIn: string | undefined;
+  /** Every kubectl runs the plug-in again, so each timeout is longer by what the last request without a prompt took. */
+  #plugInMs = 0;
   #hasLoggedIn = false;
+  #lastWarning = "";
 
-  private constructor(place: Place, io: Io) {
+  private constructor(place: Place, io: Io, plugIn?: string) {
+    this.#plugIn = plugIn;
     this.place = place;
     this.#io = io;
   }
@@ -70,7 +75,13 @@ export class Kubectl {
         const hint = "Correct the file, or name another one in KUBECONFIG.";
         throw new LoadswarmError("CONFIG_INVALID", `kubectl cannot read its kubeconfig: ${error.reason}`, hint);
       });
-    return new Kubectl({ namespace, context: contextIn(config, wanted, io.env) }, io);
+    const context = contextIn(config, wanted, io.env);
+    const user = config.contexts?.find(({ name }) => name === context)?.context?.user;
+    return new Kubectl(
+      { namespace, context },
+      io,
+      config.users?.find(({ name }) => name === user)?.user?.exec?.command,
+    );
   }
 
   /** Resolves to what `kubectl get` finds. @throws KubectlError; LoadswarmError UNAUTHORIZED */
@@ -82,7 +93,7 @@ export class Kubectl {
 
   /** Forwards a free port of 127.0.0.1 to a pod. Throws the same errors as `get`. */
   async forward(pod: string, podPort: number): Promise<Forward> {
-    const { promise, resolve } = Promise.withResolvers<number | "ended" | "late">();
+    const { promise, resolve } = Promise.withResolvers<number | "ended" | KubectlError>();
     const args = [...this.#placeFlags(), "port-forward", "--address=127.0.0.1", `pod/${pod}`, `:${podPort}`];
     let start: string | null = "";
     const kubectl = new KubectlProcess(args, this.#io.env, false, (text) => {
@@ -91,14 +102,15 @@ export class Kubectl {
       if (port !== undefined) resolve(Number(port));
     });
     void kubectl.ended.then(() => resolve("ended"));
-    const timer = setTimeout(resolve, FORWARD_TIMEOUT_MS, "late");
+    using watch = new KubectlWatch(kubectl, this.#io, FORWARD_TIMEOUT_MS + this.#plugInMs, "", (limitMs) =>
+      resolve(new KubectlError(`no port was forwarded within ${Math.round(limitMs / 1000)} s`, this.place)),
+    );
     const port = await promise;
     start = null;
-    clearTimeout(timer);
-    if (port === "ended") throw this.#failure(kubectl.stderr);
-    if (port === "late") {
+    if (port === "ended") throw this.#failure(kubectl.stderr, watch.shown);
+    if (port instanceof KubectlError) {
       kubectl.kill();
-      throw new KubectlError(`no port was forwarded within ${FORWARD_TIMEOUT_MS / 1000} s`, this.place);
+      throw port;
     }
     kubectl.unref();
     return { port, process: kubectl };
@@ -109,11 +121,19 @@ export class Kubectl {
     return [...(context === null ? [] : [`--context=${context}`]), `--namespace=${namespace}`];
   }
 
-  #failure(stderr: string): LoadswarmError {
+  #failure(stderr: string, shown: string): LoadswarmError {
     const reason = reasonIn(stderr);
     // A plug-in that has worked before may only have lost the network for a moment.
-    if (!this.#hasLoggedIn && NOT_LOGGED_IN.test(stderr)) return notLoggedIn(reason, this.place);
+    if (!this.#hasLoggedIn && NOT_LOGGED_IN.test(stderr)) return notLoggedIn(reason, this.place, adviceIn(stderr));
+    if (NOT_LOGGED_IN.test(stderr)) this.#warn(adviceIn(stderr).join("\n"), shown);
     return lastingFailure(stderr, this.place) ?? new KubectlError(reason, this.place);
+  }
+
+  /** Shows what a plug-in wrote, unless the user has just seen it. */
+  #warn(text: string, shown: string): void {
+    const rest = text.trim() === this.#lastWarning ? "" : text.replace(shown.trim(), "").trim();
+    this.#lastWarning = text.trim();
+    if (rest !== "") this.#io.stderr.write(printableLines(`${rest}\n`));
   }
 
   async #json<T>(args: readonly string[]): Promise<T> {
@@ -124,28 +144,27 @@ export class Kubectl {
       kubectl.kill();
     };
     // Later, Ctrl-C stops a run, and must not end the search for an agent that can do that.
-    const hasTerminal = this.#io.ask !== undefined && !this.#hasLoggedIn;
-    const kubectl = new KubectlProcess([...args, "--output=json"], this.#io.env, hasTerminal, (text) => {
+    const kubectl = new KubectlProcess([...args, "--output=json"], this.#io.env, !this.#hasLoggedIn, (text) => {
       if (stdout === "" && text.startsWith("Please enter"))
         giveUp(notLoggedIn("the context has no credentials", this.place));
       if (stdout.length <= MAX_OUTPUT_LENGTH) stdout += text;
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     });
-    const sinceMs = performance.now();
-    let shown = "";
-    const timer = setInterval(() => {
-      const waitedMs = performance.now() - sinceMs;
-      const prompt = kubectl.stderr.replace(/^[EWI]\d{4} .*\n?/gm, "");
-      if (waitedMs > PROMPT_AFTER_MS && prompt.length > shown.length) {
-        this.#io.stderr.write(printableLines(prompt.slice(shown.length)));
-        shown = prompt;
-      }
-      const limitMs = shown === "" ? READ_TIMEOUT_MS : LOGIN_TIMEOUT_MS;
-      if (waitedMs > limitMs) giveUp(new KubectlError(`no response within ${limitMs / 1000} s`, this.place));
-    }, PROMPT_EVERY_MS);
+    // A plug-in may wait in silence, for a browser or for a touch of a hardware key.
+    const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;
+    using watch = new KubectlWatch(
+      kubectl,
+      this.#io,
+      mayBeLoggingIn ? LOGIN_TIMEOUT_MS : READ_TIMEOUT_MS + this.#plugInMs,
+      mayBeLoggingIn ? `waiting for the credential plug-in ${this.#plugIn} or the cluster's API server` : "",
+      (limitMs) => giveUp(new KubectlError(`no response within ${Math.round(limitMs / 1000)} s`, this.place)),
+    );
     const code = await kubectl.ended;
-    clearInterval(timer);
-    if (failure !== undefined || code !== 0) throw failure ?? this.#failure(kubectl.stderr);
+    if (failure !== undefined || code !== 0) throw failure ?? this.#failure(kubectl.stderr, watch.shown);
+    if (this.#plugIn !== undefined) {
+      if (watch.shown === "") this.#plugInMs = watch.waitedMs;
+      this.#warn(withoutLog(kubectl.stderr), watch.shown);
+    }
     try {
       return JSON.parse(stdout) as T;
     } catch {
