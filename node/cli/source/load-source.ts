@@ -1,7 +1,7 @@
 // Loads what a command was given to run, and words the loader's diagnostics for a terminal.
 
 import { PlacedError, type PlanDiagnostic } from "../../common/diagnostic.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { FlagError, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { type LoadResult, type Loaded, load } from "../../loader/load.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
@@ -37,6 +37,7 @@ export function errorOf({ diagnostics, cause }: LoadResult & { ok: false }): Loa
   const { code = "PLAN_INVALID", file = "", line, column = 1, path, message, hint } = errors[0]!;
   if (path !== undefined) return new PlanError(file, errors as PlanDiagnostic[], cause);
   const advice = hint ?? "Nothing was started.";
+  if (cause instanceof FlagError) return new FlagError(cause.flag, message, advice, { cause });
   return line === undefined
     ? new LoadswarmError(code, message, advice, cause)
     : new PlacedError(code, { file, line, column }, message, advice, cause);

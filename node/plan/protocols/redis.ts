@@ -3,7 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { LOGIN } from "../schema/broker.ts";
 import { captures } from "../schema/capture.ts";
-import { CHECKS } from "../schema/expect.ts";
+import { REPLY_CHECKS } from "../schema/expect.ts";
 import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep, readTemplatesWithin } from "../schema/step.ts";
 import { type Read, bad, shown } from "../syntax/read-result.ts";
@@ -62,13 +62,10 @@ const COMMAND = struct(
     to: optional(toKey(SCHEMES)),
     name: optional(nameOfStep("the command and its first argument")),
     expect: optional(
-      struct("Checks on the reply. A string is the body as it is, and any other reply is written as JSON.", {
-        json: CHECKS.json,
-        body: CHECKS.body,
-        bodySize: CHECKS.bodySize,
-        maxDuration: CHECKS.maxDuration,
-        that: CHECKS.that,
-      }),
+      struct(
+        "Checks on the reply. A string is the body as it is, and any other reply is written as JSON.",
+        REPLY_CHECKS,
+      ),
     ),
     capture: optional(captures(["json", "regex"])),
     ...COMMON_KEYS,

@@ -2,7 +2,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { captures } from "../schema/capture.ts";
-import { CHECKS } from "../schema/expect.ts";
+import { REPLY_CHECKS } from "../schema/expect.ts";
 import { textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep } from "../schema/step.ts";
 import { isMap } from "../syntax/is-map.ts";
@@ -42,13 +42,7 @@ const SEND = struct("A message sent over a persistent TCP or TLS connection, or 
       "Checks on the reply, which is one line or one datagram. The step then waits for the reply. Set this " +
         "whenever the target " +
         "replies, or the reply is mistaken for that of the next message.",
-      {
-        json: CHECKS.json,
-        body: CHECKS.body,
-        bodySize: CHECKS.bodySize,
-        maxDuration: CHECKS.maxDuration,
-        that: CHECKS.that,
-      },
+      REPLY_CHECKS,
     ),
   ),
   capture: optional(captures(["json", "regex"])),

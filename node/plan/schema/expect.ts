@@ -124,6 +124,10 @@ export const EXPECTED_STATUS = optional(
   ),
 );
 
+const { json, body, bodySize, maxDuration, that } = CHECKS;
+/** The checks on a reply that has no headers. */
+export const REPLY_CHECKS = { json, body, bodySize, maxDuration, that };
+
 export const EXPECT = struct("Checks on the response. Each entry is counted as a separate check.", {
   status: EXPECTED_STATUS,
   json: CHECKS.json,

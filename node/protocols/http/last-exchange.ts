@@ -2,7 +2,7 @@
 // a subclass overrides them.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Exchange, Peer, Setup } from "../../engine/base/driver.ts";
+import type { Exchange, Peer, Setup, Sink } from "../../engine/base/driver.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -11,6 +11,19 @@ export abstract class LastExchange implements Exchange {
   readonly startMs = monotonicMs();
   /** The most recent request that has ended, or null if none has. */
   protected last: Exchange | null = null;
+  protected readonly sink: Sink;
+
+  constructor(sink: Sink) {
+    this.sink = sink;
+  }
+
+  get vu(): number | undefined {
+    return this.sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.sink.scenarioKey;
+  }
 
   get status(): number {
     return this.last?.status ?? 0;

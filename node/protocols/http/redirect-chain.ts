@@ -14,7 +14,6 @@ const HELD_BACK = errorDetail("other", "redirect not followed because the agent'
 /** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
 export class RedirectChain extends LastExchange implements Call, Sink {
   readonly #driver: Driver;
-  readonly #sink: Sink;
   #request: PreparedRequest;
   #call: Call | null = null;
   /** The latest request as it was sent, with its cookies. */
@@ -29,9 +28,8 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   #isOver = false;
 
   constructor(driver: Driver, request: PreparedRequest, sink: Sink) {
-    super();
+    super(sink);
     this.#driver = driver;
-    this.#sink = sink;
     this.#request = { ...request, keepHeaders: true };
     this.#send();
   }
@@ -65,25 +63,17 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#receivedBefore + super.bytesReceived;
   }
 
-  get vu(): number | undefined {
-    return this.#sink.vu;
-  }
-
-  get scenarioKey(): string | undefined {
-    return this.#sink.scenarioKey;
-  }
-
   onSettled(exchange: Exchange): void {
     if (this.#isOver) return;
     this.#take(exchange);
-    this.#sink.onHop?.(this.#sent!, exchange);
+    this.sink.onHop?.(this.#sent!, exchange);
     const next = exchange.error === null ? this.#next(exchange) : null;
     if (next === null) return this.#finish();
     if ("reason" in next) return this.#finish(next);
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
     if (remainingMs <= 0) return this.#finish(OUT_OF_TIME);
     // If the next request cannot be sent now, it is not sent later, so the page that was asked for never arrives.
-    if (!this.#sink.mayBegin()) return this.#finish(HELD_BACK);
+    if (!this.sink.mayBegin()) return this.#finish(HELD_BACK);
     if (this.#answer === null) this.#followed++;
     this.#isFirst = false;
     this.#request = next;
@@ -91,14 +81,14 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 
   mayBegin(): boolean {
-    return this.#sink.mayBegin();
+    return this.sink.mayBegin();
   }
 
   onDeferred(): void {
     if (this.#isOver) return;
     if (this.last !== null) return this.#finish(HELD_BACK);
     this.#isOver = true;
-    this.#sink.onDeferred();
+    this.sink.onDeferred();
   }
 
   abort(): Exchange {
@@ -155,7 +145,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   #finish(cause: ErrorDetail | null = null): void {
     this.#errorDetail = cause;
     this.#isOver = true;
-    this.#sink.onSettled(this);
+    this.sink.onSettled(this);
   }
 }
 

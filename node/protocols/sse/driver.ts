@@ -36,7 +36,6 @@ export class SseDriver implements Driver {
 
 /** The body of this exchange is the data of its last event, and its headers `sse-event` and `sse-id` describe that. */
 class Stream extends LastExchange implements Call, Sink {
-  readonly #sink: Sink;
   readonly #series: DriverSeries;
   readonly #settings: SseSettings;
   readonly #parser: EventParser | LineParser;
@@ -52,8 +51,7 @@ class Stream extends LastExchange implements Call, Sink {
   #state: "reading" | "complete" | "over" = "reading";
 
   constructor(http: Driver, request: PreparedRequest, sink: Sink) {
-    super();
-    this.#sink = sink;
+    super(sink);
     this.#series = sink.series!;
     this.#settings = request.message!.settings as SseSettings;
     const { durationMs, readsLines } = this.#settings;
@@ -61,14 +59,6 @@ class Stream extends LastExchange implements Call, Sink {
     if (durationMs !== null) this.#timer = setTimeout(() => this.#onDuration(), durationMs);
     const timeoutMs = request.timeoutMs + (durationMs ?? 0);
     this.#call = http.send({ ...request, timeoutMs, keepHeaders: true, onBody: this.#read.bind(this) }, this);
-  }
-
-  get vu(): number | undefined {
-    return this.#sink.vu;
-  }
-
-  get scenarioKey(): string | undefined {
-    return this.#sink.scenarioKey;
   }
 
   override get setup(): Exchange["setup"] {
@@ -97,15 +87,15 @@ class Stream extends LastExchange implements Call, Sink {
   }
 
   mayBegin(): boolean {
-    return this.#sink.mayBegin();
+    return this.sink.mayBegin();
   }
 
   onDeferred(): void {
-    if (this.#end()) this.#sink.onDeferred();
+    if (this.#end()) this.sink.onDeferred();
   }
 
   onHop(request: PreparedRequest, exchange: Exchange): void {
-    this.#sink.onHop?.(request, exchange);
+    this.sink.onHop?.(request, exchange);
   }
 
   onSettled(exchange: Exchange): void {
@@ -113,7 +103,7 @@ class Stream extends LastExchange implements Call, Sink {
     if (!this.#end()) return;
     this.last = exchange;
     if (!isComplete && !this.#takeLastLine(exchange)) this.#errorDetail = this.#errorAtEnd(exchange);
-    this.#sink.onSettled(this);
+    this.sink.onSettled(this);
   }
 
   abort(): Exchange {
@@ -149,7 +139,7 @@ class Stream extends LastExchange implements Call, Sink {
     const exchange = (this.last = this.#call.abort());
     if (exchange.status === 0) this.#errorDetail = timedOut("waiting for the response");
     else if (exchange.status < 400) this.#errorDetail ??= flawOf(exchange, this.#settings);
-    this.#sink.onSettled(this);
+    this.sink.onSettled(this);
   }
 
   #read(exchange: Exchange, bytes: Buffer, from: number, to: number): void {
@@ -177,7 +167,7 @@ class Stream extends LastExchange implements Call, Sink {
     this.#eventMs = nowMs;
     // The tests of the bound look at this event alone.
     this.#all = null;
-    const isMatch = events !== null && (type === null || type === event.type) && this.#sink.matches!(this);
+    const isMatch = events !== null && (type === null || type === event.type) && this.sink.matches!(this);
     if (readsAll) this.#all = all === null ? event.data : `${all}\n${event.data}`;
     return isMatch && ++this.#matched === events;
   }
@@ -189,7 +179,7 @@ class Stream extends LastExchange implements Call, Sink {
     queueMicrotask(() => {
       if (this.#state === "over") return;
       this.abort();
-      this.#sink.onSettled(this);
+      this.sink.onSettled(this);
     });
   }
 }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { toDiagnostics } from "../../../node/plan/syntax/diagnostics.ts";
 import { isCredentialName, maskUrl } from "../../../node/plan/syntax/secrets.ts";
 import type { RequestStep } from "../../../node/plan/types.ts";
 import { forSeeds } from "../../support/random.ts";
@@ -93,4 +94,9 @@ test("errors show no credentials", () => {
     assert.match(errors, expected);
     assert.doesNotMatch(errors, /SECRET/);
   }
+});
+
+test("a diagnostic masks the value of a credential however it is worded", () => {
+  const problem = { path: ["password"], message: 'has "hunter2", which is wrong', quoted: '"hunter2"' };
+  assert.equal(toDiagnostics([problem], () => ({ line: 1, column: 1 }))[0].message, "has ***, which is wrong");
 });

@@ -165,10 +165,6 @@ export class Ballots {
     return null;
   }
 
-  isOpen(): boolean {
-    return this.#proposals.size > 0;
-  }
-
   hasUpdates(): boolean {
     return this.#updates.length > 0;
   }

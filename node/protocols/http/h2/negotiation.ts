@@ -11,16 +11,14 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
   readonly #http1: Driver;
   readonly #onDeclined: () => void;
   readonly #request: PreparedRequest;
-  readonly #sink: Sink;
   #call: Call | null = null;
   #isDeclined = false;
 
   constructor(http2: Driver, http1: Driver, onDeclined: () => void, request: PreparedRequest, sink: Sink) {
-    super();
+    super(sink);
     this.#http1 = http1;
     this.#onDeclined = onDeclined;
     this.#request = request;
-    this.#sink = sink;
     this.#send(http2, request);
   }
 
@@ -31,31 +29,23 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     return { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
   }
 
-  get vu(): number | undefined {
-    return this.#sink.vu;
-  }
-
-  get scenarioKey(): string | undefined {
-    return this.#sink.scenarioKey;
-  }
-
   onSettled(exchange: Exchange): void {
     this.#call = null;
     this.last = exchange;
-    if (this.#isDeclined || exchange.error !== "version") return this.#sink.onSettled(this);
+    if (this.#isDeclined || exchange.error !== "version") return this.sink.onSettled(this);
     this.#isDeclined = true;
     this.#onDeclined();
-    if (!this.#sink.mayBegin()) return this.#sink.onDeferred();
+    if (!this.sink.mayBegin()) return this.sink.onDeferred();
     const timeoutMs = Math.max(1, Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs()));
     this.#send(this.#http1, { ...this.#request, timeoutMs });
   }
 
   mayBegin(): boolean {
-    return this.#sink.mayBegin();
+    return this.sink.mayBegin();
   }
 
   onDeferred(): void {
-    this.#sink.onDeferred();
+    this.sink.onDeferred();
   }
 
   abort(): Exchange {

@@ -110,6 +110,7 @@ describe("loadswarm run points to loadswarm k6", () => {
   for (const line of [
     "run -q @test.js",
     "run -c @config.json @test.js",
+    "run -c 5 @test.js",
     "run --config @config.json @test.js",
     "run @piped",
   ])
