@@ -90,7 +90,13 @@ async function runAgainst(origin: string, kind: ErrorKind, readsBody = false) {
   };
   const before = process.memoryUsage().rss;
   const { last, engineErrors } = await runUntil("enough iterations", () => good.seen.length >= MIN_ITERATIONS, plan);
-  return { ...last.totals, engineErrors, seen: good.seen, grownBytes: process.memoryUsage().rss - before };
+  return {
+    ...last.totals,
+    ...last.byStep,
+    engineErrors,
+    seen: good.seen,
+    grownBytes: process.memoryUsage().rss - before,
+  };
 }
 
 type Outcome = Awaited<ReturnType<typeof runAgainst>>;

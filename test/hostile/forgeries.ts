@@ -9,6 +9,7 @@ import type { Frame, PeerStatus, View } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { positionsOf } from "../../node/core/view/bitset.ts";
 import { Chain } from "../../node/core/view/chain.ts";
+import { firstIncarnation, PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { planHash } from "../../node/wire/plan-hash.ts";
 import { type Authority, SIGNATURE_BYTES, signMember } from "../../node/wire/signing.ts";
@@ -32,7 +33,7 @@ export async function fakeMembers(
     const key = newKey();
     const record: MemberRecord = {
       id: peerIdFromPrivateKey(key).toString(),
-      incarnation: 1,
+      incarnation: firstIncarnation(PROTOCOL_LEVEL),
       state: "alive",
       name: `fake-${i}`,
       zone: "",
@@ -123,7 +124,11 @@ export function foreignLineage(peer: HostilePeer, rank: PeerStatus["rank"]): Fra
     idleFrom: 2 ** 40,
   };
   const fromWindow = Math.floor(peerStatus.sentAtMs / 500) - 100;
-  const base: View = { number: 9, fromWindow, members: [{ id: peer.id, incarnation: 1, weight: 100, fromWindow }] };
+  const base: View = {
+    number: 9,
+    fromWindow,
+    members: [{ id: peer.id, incarnation: firstIncarnation(PROTOCOL_LEVEL), weight: 100, fromWindow }],
+  };
   return { hello: true, peerStatus, chain: { base, commits: [] }, members: [] };
 }
 
@@ -141,7 +146,7 @@ export function forgedViews(peer: HostilePeer): Frame[] {
   const commit = { number: view.number + 1, ballot: window, change, locks: all };
   const pairs = others.flatMap((target) => [...view.members.keys()].map((observer) => ({ target, observer })));
   const closed = pairs.map((pair) => ({ view: view.number, ...pair, version: 2 ** 50, kind: "closed" as const }));
-  const only = { id: peer.id, incarnation: 1, weight: 100, fromWindow: window };
+  const only = { id: peer.id, incarnation: firstIncarnation(PROTOCOL_LEVEL), weight: 100, fromWindow: window };
   const newer: View = { number: view.number + 100, fromWindow: window, members: [only] };
   const bits = Array.from({ length: 10 }, (_, i) => ({ view: view.number, window: window - i, present: all }));
   return [

@@ -6,6 +6,7 @@ import { Worker } from "node:worker_threads";
 import { pino } from "pino";
 import type { Frame } from "../../node/core/frame.ts";
 import type { MemberRecord } from "../../node/core/records.ts";
+import { firstIncarnation, PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { Mesh, type MeshOptions } from "../../node/mesh/mesh.ts";
 import { member } from "../core/support.ts";
 
@@ -50,7 +51,7 @@ export async function startNode(more: Partial<MeshOptions> = {}, isMember = () =
     topics,
     logged,
     at: { host: host!, port: Number(port) },
-    record: member(mesh.self, { addresses: mesh.addresses }),
+    record: member(mesh.self, { addresses: mesh.addresses, incarnation: firstIncarnation(PROTOCOL_LEVEL) }),
     [Symbol.asyncDispose]: () => mesh.stop(),
   };
 }

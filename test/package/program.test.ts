@@ -58,7 +58,7 @@ it("bundles again if a file of the cache is cut short, overwritten or missing", 
   for (const damage of [
     (file) => truncateSync(file, 100),
     (file) => writeFileSync(file, Buffer.alloc(readFileSync(file).length)),
-    (file) => rmSync(join(dirname(file), "load-threads-thread.mjs")),
+    (file) => rmSync(join(dirname(file), "engine-threads-thread.mjs")),
     (file) => writeFileSync(join(dirname(file), "files.json"), "[]"),
   ]) {
     const before = bundles();

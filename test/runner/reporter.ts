@@ -18,7 +18,8 @@ export type Report = { readonly file: string } & (
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
     const found = reportOf(event);
-    if (found !== undefined) yield `${JSON.stringify(found)}\n`;
+    // JSON leaves Unicode's line separators as they are, and readline would split there.
+    if (found !== undefined) yield `${JSON.stringify(found).replace(/[\u2028\u2029]/g, " ")}\n`;
   }
 }
 

@@ -151,7 +151,7 @@ test("files beyond the limit are refused by their size, before any of them is re
 });
 
 test("a proxy in the environment is named, without its value, if other tools would use it", () => {
-  const plan = { targets: ["https://www.shop.test:443"] };
+  const plan = { kind: "flow", targets: ["https://www.shop.test:443"] };
   const value = "http://ann:secret@proxy";
   assert.match(proxyNotice(plan, { https_proxy: value }), /^https_proxy is set but not used[^@]*$/);
   assert.match(proxyNotice({ kind: "k6", targets: [] }, { ALL_PROXY: value }), /^ALL_PROXY /);

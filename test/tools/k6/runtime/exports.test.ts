@@ -9,7 +9,7 @@ import { BUILT_IN_MODULES } from "../../../../node/tools/k6/runtime/modules.ts";
 import { startTarget } from "../../../engine/support.ts";
 import { load } from "./support.ts";
 
-const TYPES = fileURLToPath(new URL("../../../node_modules/@types/k6", import.meta.url));
+const TYPES = fileURLToPath(new URL("../../../../node_modules/@types/k6", import.meta.url));
 
 /** `k6/options` has only types. A script that imports one of the others is refused. */
 const ABSENT = ["k6/browser", "k6/options"];
