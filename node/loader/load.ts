@@ -83,12 +83,18 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);
-  const text = JSON.stringify(document);
+  const variables = document["proxy"] === undefined ? source.proxiesIn?.(context.env) : undefined;
+  const proxied =
+    (variables?.http ?? variables?.https) === undefined
+      ? null
+      : (await import("./proxy-variables.ts")).withProxies(JSON.stringify(document), loaded.plan, variables!, context);
+  const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =
     text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, input.shownName, null));
-  const notice = proxyNotice(plan, context.env);
+  const notice = source.proxiesIn === undefined ? proxyNotice(plan, context.env) : null;
   if (notice !== null) context.warn(notice);
-  return { ...loaded, kind: source.kind, plan, document: canonical };
+  const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);
+  return { ...loaded, kind: source.kind, plan, blobs, document: canonical };
 }
 
 function errorsOf(error: LoadswarmError): Diagnostic[] {

@@ -1,7 +1,6 @@
-// Words the notice that a proxy in the environment is not used, as it would be by curl and k6.
+// Words the notice that a proxy in the environment is not used, as it would be by curl.
 
 import type { Plan } from "../plan/types.ts";
-import { toolOf } from "../tools/table.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -9,12 +8,11 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * Returns null if the plan has its own proxy, or if the environment names none for its targets. The notice never shows
  * the variable's value, which may hold a password.
  */
-export function proxyNotice({ kind, proxy, targets }: Plan, env: Environment): string | null {
-  if (proxy !== undefined) return null;
+export function proxyNotice({ proxy, proxies, targets }: Plan, env: Environment): string | null {
+  if ((proxy ?? proxies) !== undefined) return null;
   const urls = targets.map((target) => new URL(target)).filter((url) => !isExempt(url, env));
-  // The targets of a script are known only when it runs.
-  const schemes = toolOf({ kind }).isScript ? ["https", "http"] : urls.map(({ protocol }) => protocol.slice(0, -1));
-  const names = schemes
+  const names = urls
+    .map(({ protocol }) => protocol.slice(0, -1))
     .filter((scheme) => scheme.startsWith("http"))
     .flatMap((scheme) => [`${scheme}_proxy`, "all_proxy"])
     .flatMap((name) => [name.toUpperCase(), name]);

@@ -2,6 +2,7 @@
 
 import type { Diagnostic } from "../common/diagnostic.ts";
 import type { LogLine } from "../engine/base/resources.ts";
+import type { Proxies } from "../plan/types.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";
 import type { SourceValues } from "./options/source-options.ts";
@@ -36,6 +37,9 @@ export interface Read {
 /** Throws a `LoadswarmError` for what is wrong with the input, which the loader turns into diagnostics. */
 export type Reader = (input: Input, context: Context) => Read | Promise<Read>;
 
+/** In place of each URL, this has the name of the variable that holds it. */
+export type ProxyVariables = Proxies;
+
 /** One form in which users bring a test of some tool. */
 export interface Source {
   readonly kind: string;
@@ -46,6 +50,8 @@ export interface Source {
   recognises?(input: Input): boolean;
   /** Returns true for the first bytes of a binary file that the source reads. */
   isArchive?(head: Uint8Array): boolean;
+  /** Reads the proxy variables by the tool's own rules. A source without this uses none of them. */
+  proxiesIn?(env: Environment): ProxyVariables;
   /** The code of a source is loaded only when a test needs it. */
   module(): Promise<{ read: Reader }>;
 }

@@ -34,7 +34,7 @@ function* tableFiles(data: unknown): Generator<FileReference> {
 }
 
 export function* tlsFiles(tls: unknown): Generator<FileReference> {
-  for (const key of ["ca", "cert", "key"]) {
+  for (const key of ["ca", "cert", "key", "pfx"]) {
     const name = isMap(tls) ? tls[key] : undefined;
     if (typeof name === "string" && !name.includes("{{") && !name.includes("-----BEGIN"))
       yield { kind: "tls", name, path: ["tls", key] };

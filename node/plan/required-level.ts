@@ -14,7 +14,10 @@ export interface Feature {
 }
 
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
-const FEATURES: readonly Feature[] = [];
+const FEATURES: readonly Feature[] = [
+  { name: "the proxy variables or proxies", level: 3, isUsedBy: ({ proxies }) => proxies !== undefined },
+  { name: "tls.pfx or tls.passphrase", level: 3, isUsedBy: ({ tls }) => (tls?.pfx ?? tls?.passphrase) !== undefined },
+];
 
 export interface RequiredLevel {
   readonly level: number;

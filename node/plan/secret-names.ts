@@ -2,9 +2,9 @@
 
 import type { Plan } from "./types.ts";
 
-/** Returns the names in the plan's steps, `tls` and `proxy`. A script asks for its secrets only as it runs. */
-export function secretNames({ tls, proxy, secrets = [] }: Plan): string[] {
-  const texts = [tls?.ca, tls?.cert, tls?.key, proxy].join("\n");
+/** Returns the names in the plan's steps, `tls` and proxies. A script asks for its secrets only as it runs. */
+export function secretNames({ tls, proxy, proxies = {}, secrets = [] }: Plan): string[] {
+  const texts = [tls?.ca, tls?.cert, tls?.key, tls?.pfx, tls?.passphrase, proxy, ...Object.values(proxies)].join("\n");
   const ofSettings = Array.from(texts.matchAll(/\{\{\s*secret\.([\w.-]+)\s*\}\}/g), ([, name]) => name!);
   return [...new Set([...secrets, ...ofSettings])].sort();
 }

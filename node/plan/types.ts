@@ -36,6 +36,8 @@ export interface Plan {
   readonly tls?: TlsSettings;
   /** The URL of an HTTP proxy through which all HTTP requests go. It may contain secrets. */
   readonly proxy?: string;
+  /** These apply only without `proxy`. */
+  readonly proxies?: Proxies | undefined;
   /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
   readonly hosts?: Readonly<Record<string, string>>;
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
@@ -68,6 +70,18 @@ export interface ScriptSettings {
   readonly options: Readonly<Record<string, unknown>>;
 }
 
+export type ProxiedScheme = "http" | "https" | "ws" | "wss";
+
+/** Gives the URL of a proxy for each scheme of a target, as the proxy variables do. */
+export interface Proxies extends Readonly<Partial<Record<ProxiedScheme, string | undefined>>> {
+  /** These hosts are reached directly. It has the syntax that NO_PROXY has in Go. */
+  readonly except?: string | undefined;
+  /** If false, `localhost` and loopback addresses are reached directly. */
+  readonly loopback?: boolean;
+  /** If true, plain HTTP goes through a tunnel too. */
+  readonly tunnel?: boolean;
+}
+
 /** `ca`, `cert` and `key` each hold a key of `Plan.files`, PEM text, or `{{ secret.NAME }}`. */
 export interface TlsSettings {
   /** If true, the target's certificate is not verified. */
@@ -75,6 +89,9 @@ export interface TlsSettings {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  /** The client certificate and its key in PKCS#12: a key of `Plan.files`, or a secret in Base64. */
+  readonly pfx?: string;
+  readonly passphrase?: string | number;
   readonly serverName?: string;
   /** If false, every connection makes a full handshake. */
   readonly resume?: boolean;

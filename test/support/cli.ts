@@ -46,7 +46,7 @@ export function temporaryFolder(): string {
 }
 
 function environment(): NodeJS.ProcessEnv {
-  const own = Object.entries(process.env).filter(([name]) => !name.startsWith("LOADSWARM_"));
+  const own = Object.entries(process.env).filter(([name]) => !/^LOADSWARM_|^(https?|all|no)_proxy$/i.test(name));
   return { ...Object.fromEntries(own), ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE };
 }
 

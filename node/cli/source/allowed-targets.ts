@@ -10,10 +10,11 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { TargetGuard, allowEntryError } from "../../engine/base/guard.ts";
+import { proxyAddressFor } from "../../engine/base/proxy-choice.ts";
 import type { Plan } from "../../plan/types.ts";
 import { warn } from "../warnings.ts";
 
-type Hosts = Pick<Plan, "targets" | "proxy" | "observe" | "hosts">;
+type Hosts = Pick<Plan, "targets" | "proxy" | "proxies" | "observe" | "hosts">;
 
 /** An allow-list replaces the default, so loopback is listed beside the hosts that the user did not give as a flag. */
 const LOOPBACK = ["127.0.0.0/8", "::1"];
@@ -42,10 +43,11 @@ export async function allowedTargets(plan: Hosts, given: readonly string[], io: 
 }
 
 /** Returns the hosts that agents connect to. One that `hosts` may map to another address is left to the agents. */
-function hostsOf({ targets, proxy, observe, hosts }: Hosts): string[] {
+function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
-  return [...new Set(names)];
+  const ofProxies = targets.flatMap((target) => proxyAddressFor({ proxies }, new URL(target))?.host ?? []);
+  return [...new Set([...names, ...ofProxies])];
 }
 
 /** Returns the hosts that the list refuses and that an entry could allow. A name that does not resolve fails later. */

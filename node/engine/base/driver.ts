@@ -29,6 +29,10 @@ export interface HttpOptions {
   readonly redirects?: { readonly max: number; readonly origins: Pick<ReadonlySet<string>, "has"> };
   /** If false, a request without a `user-agent` header is sent without one. */
   readonly addsUserAgent?: boolean;
+  /** If false, the built-in HTTP/1.1 client does not add `connection: keep-alive`, which that version implies. */
+  readonly addsKeepAlive?: boolean;
+  /** A request whose HTTP/2 stream the target refuses is sent again after each of these waits. */
+  readonly refusalWaitsMs?: readonly number[];
   /**
    * If true, the built-in clients send `upgrade`, `expect` and any `connection` header as they are. They still send the
    * body at once, and a 101 response still fails the request.

@@ -4,7 +4,9 @@ import { lookup as resolveHost, type LookupAddress } from "node:dns";
 import { BlockList, isIP, type LookupFunction } from "node:net";
 import { domainToASCII } from "node:url";
 import { REASON } from "../../common/reasons.ts";
-import { RequestError } from "./outcome.ts";
+import type { Plan } from "../../plan/types.ts";
+import { errorOf, RequestError } from "./outcome.ts";
+import { proxyAddressFor } from "./proxy-choice.ts";
 
 /** The targets that this agent may send load to. `allow` holds addresses, CIDR blocks and host names. */
 export type GuardPolicy = { readonly loopbackOnly: true } | { readonly allow: readonly string[] };
@@ -167,6 +169,10 @@ export class TargetGuard {
     });
   };
 
+  listsName(hostname: string): boolean {
+    return this.#hosts.has(hostKey(hostname));
+  }
+
   /**
    * Checks a name that a proxy will resolve. If it does not resolve here, as is common behind a proxy, it must be
    * allowed by name.
@@ -224,10 +230,24 @@ function hostKey(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
 }
 
+/** Marks a refusal as that of the proxy, or the user would be told to allow the target. */
+export function refusalOfProxy(refusal: RequestError): RequestError {
+  const { reason, errorCode } = errorOf(refusal);
+  const code = errorCode === "NOT_ALLOWED" ? "PROXY_NOT_ALLOWED" : errorCode;
+  return new RequestError("blocked", REASON.proxy + reason, code, refusal.message);
+}
+
 type Refusal = { readonly errorCode?: string | undefined; reason(): string };
 
 /** Returns the host to which the guard has refused a request, and the words that follow "sends to" in the log. */
-export function describeRefusal(origin: string, refusal: Refusal): { host: string; text: string } {
+export function describeRefusal(
+  origin: string,
+  refusal: Refusal,
+  plan: Pick<Plan, "proxy" | "proxies">,
+): { host: string; text: string } {
+  const proxy = refusal.errorCode === "PROXY_NOT_ALLOWED" ? proxyAddressFor(plan, new URL(origin))?.host : undefined;
+  if (proxy !== undefined)
+    return { host: proxy, text: `the proxy ${proxy}, which is not allowed. Allow it with --allow-target ${proxy}` };
   const host = new URL(origin).hostname.replace(/^\[(.*)\]$/, "$1");
   const advice = `If you may test that host, allow it with --allow-target ${host}`;
   const why = refusal.errorCode === "NOT_ALLOWED" ? `not allowed. ${advice}` : `refused: ${refusal.reason()}`;

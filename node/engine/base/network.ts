@@ -1,20 +1,26 @@
-// Turns a run's `tls`, `proxy` and `hosts` settings into the object that its requests carry to the drivers.
+// Turns a run's `tls`, `proxy`, `proxies` and `hosts` settings into the object that its requests carry to the drivers.
 
 import { createRequire } from "node:module";
 import type { SecureContext } from "node:tls";
 import { identityTemplates } from "../../plan/syntax/identity.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { Plan, ProxiedScheme, Proxies } from "../../plan/types.ts";
 import type { ConnectionOptions, ConnectionRules } from "./connection-rules.ts";
 import { matchesHost } from "./host-pattern.ts";
 import { type Address, addressOf, mapped } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
+import { addressOfProxy, proxiedSchemeOf, proxyAddressFor } from "./proxy-choice.ts";
 import type { RunInputs } from "./resources.ts";
+import type { Login } from "./socks.ts";
 
 const require = createRequire(import.meta.url);
 const SECRET = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
 const CONNECTION_OPTIONS = ["blacklistIPs", "blockHostnames", "dns", "localIPs", "tlsVersion", "tlsCipherSuites"];
 
-export interface HttpProxy extends Address {
+export interface ProxyServer extends Address {
+  readonly scheme: "http" | "https" | "socks5";
+  /** If true, plain HTTP goes through a tunnel too. */
+  readonly alwaysTunnels: boolean;
+  readonly login: Login | null;
   /** The value of the `proxy-authorization` header, or null if the proxy's URL has no credentials. */
   readonly authorization: string | null;
 }
@@ -31,7 +37,10 @@ export interface Network {
   readonly serverName: string | null;
   /** The context has the run's CA and client certificate. It is null if the run has neither. */
   readonly context: SecureContext | null;
-  readonly proxy: HttpProxy | null;
+  /** This proxy carries all connections. */
+  readonly proxy: ProxyServer | null;
+  /** Returns the one of `proxies` that carries the connections for a URL. */
+  readonly proxyFor?: ((url: URL) => ProxyServer | null) | undefined;
   readonly hosts: Plan["hosts"];
   /** These come from the options of a script, or from a scenario's source addresses. */
   readonly rules?: ConnectionRules | undefined;
@@ -41,13 +50,13 @@ export interface Network {
   readonly contextFor?: (host: string) => SecureContext | undefined;
 }
 
-type Settings = Pick<Plan, "tls" | "proxy" | "hosts" | "script">;
+type Settings = Pick<Plan, "tls" | "proxy" | "proxies" | "hosts" | "script">;
 type HostCertificate = { readonly domains: readonly string[]; readonly cert: string; readonly key: string };
 type Inputs = Pick<RunInputs, "files" | "secrets">;
 
 /** Returns undefined for a plan without such settings. Settings that cannot be used give a network with a `flaw`. */
 export function networkOf(
-  { tls, proxy, hosts, script }: Settings,
+  { tls, proxy, proxies, hosts, script }: Settings,
   inputs: Inputs,
   localAddresses?: readonly string[],
 ): Network | undefined {
@@ -57,33 +66,41 @@ export function networkOf(
     const policy = localAddresses.every((range) => range.includes(":")) ? "preferIPv6" : "preferIPv4";
     options.push(["localIPs", localAddresses.join(",")], ["dns", { policy }]);
   }
-  if (tls === undefined && proxy === undefined && hosts === undefined && options.length === 0) return undefined;
+  if ((tls ?? proxy ?? proxies ?? hosts) === undefined && options.length === 0) return undefined;
   const { insecure = false, resume = true, serverName = null } = tls ?? {};
   const plain = { isInsecure: insecure, resumesSessions: resume, serverName, hosts };
   try {
     // A client certificate that comes from variables is added for each iteration.
     const fixed = identityTemplates(tls).length === 0 ? tls : { ca: tls!.ca, cert: undefined, key: undefined };
     const [ca, cert, key] = (["ca", "cert", "key"] as const).map((name) => pemOf(name, fixed?.[name], inputs));
-    const httpProxy = proxy === undefined ? null : proxyOf(withSecrets(proxy, "proxy", inputs, encodeURIComponent));
+    const pfx = tls?.pfx === undefined ? undefined : pfxOf(tls.pfx, inputs);
+    const passphrase =
+      tls?.passphrase === undefined ? undefined : withSecrets(String(tls.passphrase), "tls.passphrase", inputs, String);
+    const httpProxy = proxy === undefined ? null : proxyOf(proxy, inputs);
+    const byScheme = proxies === undefined || proxy !== undefined ? null : serversOf(proxies, inputs);
     const certificates = ((script?.options["certificatesByHost"] ?? []) as HostCertificate[]).map((each) => ({
       domains: each.domains,
       pair: { cert: pemOf("cert", each.cert, inputs), key: pemOf("key", each.key, inputs) },
     }));
     const hash = process
       .getBuiltinModule("node:crypto")
-      .hash("sha256", JSON.stringify([plain, ca, cert, key, httpProxy, options, certificates]));
+      .hash("sha256", JSON.stringify([plain, ca, cert, key, pfx, httpProxy, proxies, byScheme, options, certificates]));
     const rules = options.length === 0 ? undefined : rulesOf(Object.fromEntries(options), script);
     const pems =
-      (ca ?? cert ?? key ?? rules?.tls ?? undefined) === undefined
+      (ca ?? cert ?? key ?? pfx ?? rules?.tls ?? undefined) === undefined
         ? null
         : (require("./pem.ts") as typeof import("./pem.ts"));
     // The first connection would otherwise load this, and make the arrivals behind it late.
-    if (httpProxy !== null) require("./proxy-socket.ts");
-    const context = pems?.contextOf({ ca, cert, key }, rules?.tls) ?? null;
+    if ((httpProxy ?? byScheme) !== null) require("./proxy-socket.ts");
+    const context = pems?.contextOf({ ca, cert, key, pfx, passphrase }, rules?.tls) ?? null;
     const byHost = certificates.map(({ domains, pair }) => ({ domains, context: pems!.contextOf(pair, rules?.tls) }));
     const contextFor = (host: string): SecureContext | undefined =>
       byHost.find(({ domains }) => domains.some((pattern) => matchesHost(pattern, host)))?.context;
-    return { ...plain, key: hash, flaw: null, context, proxy: httpProxy, rules, contextFor };
+    const proxyFor = (url: URL): ProxyServer | null => {
+      const scheme = byScheme && proxiedSchemeOf(proxies!, url);
+      return scheme && byScheme![scheme]!;
+    };
+    return { ...plain, key: hash, flaw: null, context, proxy: httpProxy, proxyFor, rules, contextFor };
   } catch (error) {
     const { message } = error as Error;
     const flaw = new RequestError("other", `not sent: ${message}`, undefined, message);
@@ -91,15 +108,12 @@ export function networkOf(
   }
 }
 
-/** No session is resumed in this network, because a server staples its OCSP response only to a full handshake. */
-export function networkWithOcspOf(settings: Settings, inputs: Inputs): Network {
-  const network = networkOf({ ...settings, tls: { ...settings.tls, resume: false } }, inputs)!;
-  return { ...network, key: `${network.key} ocsp`, asksForOcsp: true };
-}
-
-/** Returns the hosts that an agent must allow for a plan: those of its targets after `hosts`, and that of its proxy. */
-export function dialledHostsOf({ targets, proxy, hosts }: Settings & Pick<Plan, "targets">): string[] {
-  const dialled = targets.map((target) => mapped(hosts, addressOf(new URL(target))).host);
+/** Returns the hosts that an agent must allow for a plan: those of its targets after `hosts`, and of their proxies. */
+export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pick<Plan, "targets">): string[] {
+  const dialled = targets.flatMap((target) => {
+    const addresses = [addressOf(new URL(target)), proxyAddressFor({ proxies }, new URL(target))];
+    return addresses.flatMap((address) => (address === null ? [] : [mapped(hosts, address).host]));
+  });
   return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
 }
 
@@ -126,12 +140,34 @@ function withSecrets(text: string, place: string, { secrets }: Inputs, escape: (
   });
 }
 
-function proxyOf(text: string): HttpProxy {
+/** A secret holds the file in Base64, because secrets are text. */
+function pfxOf(value: string, inputs: Inputs): Buffer {
+  if (Object.hasOwn(inputs.files, value)) return Buffer.from(inputs.files[value]!);
+  return Buffer.from(withSecrets(value, "tls.pfx", inputs, String), "base64");
+}
+
+function serversOf(proxies: Proxies, inputs: Inputs): Partial<Record<ProxiedScheme, ProxyServer>> {
+  const { except: _except, loopback: _loopback, tunnel = false, ...urls } = proxies;
+  const servers = Object.entries(urls as Record<string, string>).map(([scheme, url]) => {
+    const file = inputs.files[loginFileOf(scheme)];
+    const whole = file === undefined ? url : url.replace("//", () => `//${Buffer.from(file).toString()}@`);
+    return [scheme, proxyOf(whole, inputs, tunnel)];
+  });
+  return Object.fromEntries(servers);
+}
+
+/** Names the file with `user:password` for one of `proxies`. Unlike the plan, a file is never shown or stored. */
+export function loginFileOf(scheme: string): string {
+  return `(login for the proxy of ${scheme})`;
+}
+
+function proxyOf(text: string, inputs: Inputs, tunnels = false): ProxyServer {
   // The parser's own error would show the password.
-  const url = URL.parse(text);
+  const url = URL.parse(withSecrets(text, "proxy", inputs, encodeURIComponent));
   if (url === null) throw new Error("proxy is not a valid URL");
   const { unescape } = process.getBuiltinModule("node:querystring");
-  const credentials = `${unescape(url.username)}:${unescape(url.password)}`;
-  const authorization = credentials === ":" ? null : `Basic ${Buffer.from(credentials).toString("base64")}`;
-  return { ...addressOf(url), authorization };
+  const login: Login | null = url.username || url.password ? [unescape(url.username), unescape(url.password)] : null;
+  const authorization = login && `Basic ${Buffer.from(login.join(":")).toString("base64")}`;
+  const scheme = url.protocol.replace(/h?:$/, "") as ProxyServer["scheme"];
+  return { ...addressOfProxy(url), scheme, alwaysTunnels: tunnels || scheme === "socks5", login, authorization };
 }

@@ -1,7 +1,8 @@
-// Builds a TLS context from PEM texts, and says which of them is unusable. OpenSSL ignores a CA that it cannot read.
+// Builds a TLS context from PEM texts or a PKCS#12 file, and says which of them is unusable. OpenSSL ignores a CA that it cannot read.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import { trustSystem } from "./system-trust.ts";
 
 const CERTIFICATE = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----END \1-----/g;
 
@@ -9,20 +10,34 @@ export interface Pems {
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
+  readonly pfx?: Buffer | undefined;
+  /** It opens `pfx` or `key`. */
+  readonly passphrase?: string | undefined;
 }
 
 /** @throws Error with a message that names the setting and shows nothing of its value */
-export function contextOf({ ca, cert, key }: Pems, protocol?: SecureContextOptions | null): SecureContext {
-  if (ca !== undefined) certificatesIn(ca, "tls.ca");
+export function contextOf(
+  { ca, cert, key, pfx, passphrase }: Pems,
+  protocol?: SecureContextOptions | null,
+): SecureContext {
+  if (ca === undefined) trustSystem();
+  else certificatesIn(ca, "tls.ca");
   const [own] = cert === undefined ? [] : certificatesIn(cert, "tls.cert");
-  const privateKey = key === undefined ? undefined : privateKeyIn(key);
+  const privateKey = key === undefined ? undefined : privateKeyIn(key, passphrase);
   if (privateKey !== undefined && own?.checkPrivateKey(privateKey) === false)
     throw new Error("tls.key does not belong to the first certificate in tls.cert");
   try {
-    return createSecureContext({ ...protocol, ca, cert, key });
+    return createSecureContext({ ...protocol, ca, cert, key, pfx, passphrase });
   } catch (cause) {
+    if (pfx !== undefined) throw new Error(`tls.pfx ${flawOfPfx(cause)}`, { cause });
     throw new Error(`tls.cert cannot be used: ${(cause as { reason?: string }).reason ?? "it is invalid"}`, { cause });
   }
+}
+
+function flawOfPfx(error: unknown): string {
+  return (error as { code?: string }).code === "ERR_CRYPTO_UNSUPPORTED_OPERATION"
+    ? "is encrypted with an outdated cipher; read it with `openssl pkcs12 -legacy` and export it again"
+    : "is not a PKCS#12 file with a certificate and its key, or tls.passphrase does not open it";
 }
 
 function certificatesIn(text: string, setting: string): X509Certificate[] {
@@ -35,11 +50,13 @@ function certificatesIn(text: string, setting: string): X509Certificate[] {
   }
 }
 
-function privateKeyIn(text: string): KeyObject {
-  if (/^(?:-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(text)) throw new Error("tls.key is protected by a passphrase");
+function privateKeyIn(text: string, passphrase: string | undefined): KeyObject {
+  const isEncrypted = /^(?:-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(text);
+  if (isEncrypted && passphrase === undefined) throw new Error("tls.key is protected by a passphrase");
   try {
-    return createPrivateKey(text);
+    return createPrivateKey({ key: text, passphrase });
   } catch (cause) {
-    throw new Error("tls.key has no private key in PEM format", { cause });
+    const flaw = isEncrypted ? "tls.passphrase does not open tls.key" : "tls.key has no private key in PEM format";
+    throw new Error(flaw, { cause });
   }
 }

@@ -1,4 +1,4 @@
-// A connection through an HTTP proxy, which looks to a driver like a socket that leads to the target.
+// A connection through a proxy, which looks to a driver like a socket that leads to the target.
 
 import { STATUS_CODES } from "node:http";
 import { isIP, type OnReadOpts, type Socket } from "node:net";
@@ -6,9 +6,11 @@ import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, TIMED_OUT, timedOut } from "./error-details.ts";
-import type { TargetGuard } from "./guard.ts";
+import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, authorityOf } from "./hosts.ts";
+import type { ProxyServer } from "./network.ts";
 import { errorOf, RequestError } from "./outcome.ts";
+import { openSocksTunnel } from "./socks.ts";
 
 /** The response to CONNECT may have this many bytes. A larger limit lets a proxy take more memory. */
 const MAX_HEAD_BYTES = 16 * 1024;
@@ -20,7 +22,7 @@ type Callback = (error?: Error | null) => void;
 export interface ProxyRoute {
   readonly guard: TargetGuard;
   readonly target: Address;
-  readonly authorization: string | null;
+  readonly proxy: ProxyServer;
   /** If false, no CONNECT is sent, and the driver writes requests in absolute form (RFC 9112, 3.2.2). */
   readonly tunnels: boolean;
   readonly onread: OnReadOpts | null;
@@ -86,7 +88,8 @@ export class ProxySocket extends Duplex {
   }
 
   resetAndDestroy(): void {
-    if (this.#socket?.connecting === false && !this.#socket.destroyed) this.#socket.resetAndDestroy();
+    if (this.#socket?.connecting === false && !this.#socket.destroyed && this.#route.proxy.scheme !== "https")
+      this.#socket.resetAndDestroy();
     this.destroy();
   }
 
@@ -122,14 +125,24 @@ export class ProxySocket extends Duplex {
     socket.once("close", () => {
       if (this.openingTimeout === AWAITING_TUNNEL) this.#fail(new RequestError("reset", "closed without a response"));
     });
-    socket.once("connect", () => (this.#route.tunnels ? this.#requestTunnel(socket) : this.#reached(socket)));
+    const { proxy, target, tunnels } = this.#route;
+    socket.once(proxy.scheme === "https" ? "secureConnect" : "connect", () => {
+      if (!tunnels) return this.#reached(socket);
+      this.openingTimeout = AWAITING_TUNNEL;
+      if (proxy.scheme !== "socks5") return this.#requestTunnel(socket);
+      openSocksTunnel(socket, target, proxy.login).then(
+        // The listeners that read the replies are gone only after this turn.
+        () => setImmediate(() => this.destroyed || this.#reached(socket)),
+        (error: Error) => this.#fail(error),
+      );
+    });
   }
 
   #requestTunnel(socket: Socket): void {
-    const { target, authorization } = this.#route;
+    const { target } = this.#route;
+    const { authorization } = this.#route.proxy;
     const authority = authorityOf(target);
     const credentials = authorization === null ? "" : `proxy-authorization: ${authorization}\r\n`;
-    this.openingTimeout = AWAITING_TUNNEL;
     socket.write(`CONNECT ${authority} HTTP/1.1\r\nhost: ${authority}\r\n${credentials}\r\n`);
     let head = "";
     const onData = (bytes: Buffer): void => {
@@ -173,6 +186,7 @@ export class ProxySocket extends Duplex {
   #fail(error: Error): void {
     const isOfProxy = this.openingTimeout === REACHING_PROXY || this.openingTimeout === AWAITING_TUNNEL;
     const { kind, reason, errorCode } = errorOf(error);
+    if (isOfProxy && kind === "blocked") return void this.destroy(refusalOfProxy(error as RequestError));
     // Other codes, such as ECONNREFUSED, would be taken for the target's.
     this.destroy(
       isOfProxy ? new RequestError(kind, REASON.proxy + reason, kind === "tls" ? errorCode : undefined) : error,

@@ -14,10 +14,11 @@ import {
 import { AddressBook, type Renewable } from "./address-book.ts";
 import type { Peer } from "./driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "./error-details.ts";
-import type { TargetGuard } from "./guard.ts";
+import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
-import type { HttpProxy, Network } from "./network.ts";
+import type { ProxyServer, Network } from "./network.ts";
 import { RequestError } from "./outcome.ts";
+import { trustSystem } from "./system-trust.ts";
 
 const require = createRequire(import.meta.url);
 /** Only a run with a proxy loads this module. */
@@ -40,6 +41,7 @@ export interface Endpoint {
   readonly port: number;
   /** The target, after the replacements of `hosts`. It differs from `host` and `port` only if there is a proxy. */
   readonly target: Address;
+  readonly proxy: ProxyServer | null;
   readonly guard: TargetGuard;
   readonly network: Network | undefined;
   /**
@@ -48,7 +50,7 @@ export interface Endpoint {
    */
   readonly refusal: RequestError | null;
   /** HTTP/1.1 requests go to this proxy in absolute form. It is null without a proxy and if a tunnel is needed. */
-  readonly forwardingProxy: HttpProxy | null;
+  readonly forwardingProxy: ProxyServer | null;
   /** The name or the IP address that the certificate must have. A name is sent by SNI. */
   readonly serverName: string;
   readonly addresses: AddressBook;
@@ -76,9 +78,13 @@ export function endpointOf(
   { serverName = null, network }: Route = {},
 ): Endpoint {
   const named = addressOf(url);
-  const target = mapped(network?.hosts, named);
-  const proxy = network?.proxy ?? null;
+  const chosen = network?.proxyFor?.(url) ?? null;
+  const proxy = chosen === null ? (network?.proxy ?? null) : { ...chosen, ...mapped(network!.hosts, chosen) };
+  // k6 applies `hosts` only to what it dials, and asks the proxy for the name. That needs the name on the allow-list,
+  // because the proxy may resolve it to any address.
+  const target = chosen !== null && guard.listsName(named.host) ? named : mapped(network?.hosts, named);
   const { host, port } = proxy ?? target;
+  const ofProxy = proxy && guard.refusalOfHost(host);
   const isDatagram = url.protocol === "udp:";
   const blocked = network?.rules?.refusalOf(named.host) ?? network?.rules?.refusalOf(target.host);
   const flaw = network?.flaw ?? blocked ?? (isDatagram && proxy !== null ? UDP_BEHIND_PROXY : null);
@@ -88,11 +94,12 @@ export function endpointOf(
     host,
     port,
     target,
+    proxy,
     guard,
     network,
-    refusal: flaw ?? guard.refusalOfHost(target.host) ?? guard.refusalOfHost(host),
+    refusal: flaw ?? guard.refusalOfHost(target.host) ?? (ofProxy && refusalOfProxy(ofProxy)),
     // A proxy would take the `host` header from an absolute URL, so a replaced address needs a tunnel.
-    forwardingProxy: url.protocol === "http:" && target === named ? proxy : null,
+    forwardingProxy: url.protocol === "http:" && target === named && !proxy?.alwaysTunnels ? proxy : null,
     serverName: (network?.serverName ?? serverName ?? named.host).replace(/\.$/, ""),
     addresses: new AddressBook(host, guard, connections, network?.rules),
     session: null,
@@ -109,9 +116,8 @@ export function openSocket(
   onread: OnReadOpts | null,
   protocols: readonly string[] = HTTP_1_1,
 ): Socket {
-  const { isTls, host, port, guard, target } = endpoint;
-  const proxy = endpoint.network?.proxy ?? null;
-  const localAddress = endpoint.network?.rules?.nextLocalAddress();
+  const { isTls, host, port, guard, target, proxy, network } = endpoint;
+  const localAddress = network?.rules?.nextLocalAddress();
   const options: TcpNetConnectOpts = {
     host,
     port,
@@ -126,24 +132,43 @@ export function openSocket(
     guard,
     target,
     onread,
-    authorization: proxy.authorization,
+    proxy,
     tunnels: endpoint.forwardingProxy === null || protocols !== HTTP_1_1,
-    connect: () => connectPlain(options),
+    connect: () =>
+      proxy.scheme === "https"
+        ? connectTls({
+            ...options,
+            ...verifying(host, network),
+            secureContext: network?.context ?? defaultContext(network),
+          })
+        : connectPlain(options),
     secure: isTls ? (socket) => secure(endpoint, protocols, { socket }) : null,
   }) as unknown as Socket;
+}
+
+/** Returns the options by which the certificate must have `name`. */
+export function verifying(name: string, network: Network | undefined): ConnectionOptions {
+  return {
+    // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
+    servername: isIP(name) === 0 ? name : "",
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+    rejectUnauthorized: network?.isInsecure !== true,
+  };
+}
+
+export function defaultContext(network: Network | undefined): SecureContext {
+  if (network?.isInsecure !== true) trustSystem();
+  return createSecureContext();
 }
 
 function secure(endpoint: Endpoint, protocols: readonly string[], transport: ConnectionOptions): TLSSocket {
   const { serverName, session, network } = endpoint;
   const socket = connectTls({
     ...transport,
-    secureContext: (endpoint.context ??= createSecureContext()),
+    secureContext: (endpoint.context ??= defaultContext(network)),
     // Only these protocols are offered, because any other would differ from what the plan specifies.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
-    // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
-    servername: isIP(serverName) === 0 ? serverName : "",
-    checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate),
-    rejectUnauthorized: network?.isInsecure !== true,
+    ...verifying(serverName, network),
     ...(session === null ? {} : { session }),
     ...(network?.asksForOcsp === true && { requestOCSP: true }),
   });

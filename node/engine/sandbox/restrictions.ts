@@ -5,6 +5,7 @@ import { getCompileCacheDir } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cpuQuota } from "../../metrics/catalogue/cgroup.ts";
+import { trustVariables } from "../base/system-trust.ts";
 
 export interface Restrictions {
   readonly execArgv: readonly string[];
@@ -37,7 +38,11 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
       ...cache.map((path) => `--allow-fs-write=${path}`),
     ],
-    env: Object.fromEntries([...inherited, ...cache.map((path) => ["NODE_COMPILE_CACHE", path])]),
+    env: Object.fromEntries([
+      ...inherited,
+      ...Object.entries(hasNetwork ? trustVariables(process.env) : {}),
+      ...cache.map((path) => ["NODE_COMPILE_CACHE", path]),
+    ]),
     // Node lets every thread read the working directory, whatever the flags say.
     cwd: import.meta.dirname,
   };

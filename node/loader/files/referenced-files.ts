@@ -57,17 +57,18 @@ function textOf(bytes: Uint8Array, named: string): string {
 }
 
 /** Only an agent can check what comes from a secret. */
-function checkTls(tls: TlsSettings | undefined, files: ReadonlyMap<string, Uint8Array>, planName: string): void {
+export function checkTls(tls: TlsSettings | undefined, files: ReadonlyMap<string, Uint8Array>, planName: string): void {
   if (tls === undefined) return;
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((name) => {
     const bytes = name === undefined ? undefined : files.get(name);
     return bytes === undefined ? undefined : Buffer.from(bytes).toString();
   });
+  const passphrase = tls.passphrase?.toString();
+  const pfx = files.has(tls.pfx ?? "") ? Buffer.from(files.get(tls.pfx!)!) : undefined;
   try {
-    contextOf({ ca, cert, key });
+    contextOf(passphrase?.includes("{{") ? { ca, cert } : { ca, cert, key, pfx, passphrase });
   } catch (error) {
-    const hint =
-      "Give PEM files, and a key without a passphrase. `openssl x509` and `openssl pkey` convert other forms.";
+    const hint = "Give PEM files, or a PKCS#12 file as tls.pfx. `openssl x509` and `openssl pkey` convert other forms.";
     throw new LoadswarmError("PLAN_INVALID", `${planName}: ${(error as Error).message}`, hint, error);
   }
 }

@@ -4,7 +4,7 @@
 
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
-import { HOSTS, PROXY, TLS } from "../schema/connection.ts";
+import { HOSTS, PROXIES, PROXY, TLS } from "../schema/connection.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
@@ -153,6 +153,7 @@ export const KEYS = {
   protos: optional(PROTOS),
   tls: optional(TLS),
   proxy: optional(PROXY),
+  proxies: optional(PROXIES),
   hosts: optional(HOSTS),
   observe: optional(OBSERVE),
   files: optional(FILES),
@@ -172,7 +173,7 @@ export const KEYS = {
 
 export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
-const { name, start, onMinority, precision, tls, proxy, hosts, thresholds } = KEYS;
+const { name, start, onMinority, precision, tls, proxy, proxies, hosts, thresholds } = KEYS;
 
 /** A command makes such a plan from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
@@ -182,6 +183,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   precision,
   tls,
   proxy,
+  proxies,
   hosts,
   thresholds,
   script: SCRIPT,

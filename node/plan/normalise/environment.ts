@@ -25,7 +25,18 @@ export function missingVariable(name: string): string {
 }
 
 const REFERENCE = /\{\{\s*env\.([A-Za-z_]\w*)\s*\}\}/g;
-const OF_PLAN = ["target", "start", "onMinority", "precision", "tls", "proxy", "hosts", "observe", "thresholds"];
+const OF_PLAN = [
+  "target",
+  "start",
+  "onMinority",
+  "precision",
+  "tls",
+  "proxy",
+  "proxies",
+  "hosts",
+  "observe",
+  "thresholds",
+];
 const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
 /** The other keys of a scenario are settings. */
 const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];

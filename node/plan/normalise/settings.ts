@@ -17,7 +17,7 @@ import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, ScriptSettings } from "../types.ts";
 
 type Values = Readonly<Record<string, unknown>>;
-type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "hosts" | "observe">;
+type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "proxies" | "hosts" | "observe">;
 
 /** The targets are null if they are invalid. */
 export function readSettings(
@@ -28,7 +28,7 @@ export function readSettings(
 ): Settings {
   const has = (key: string): boolean => document[key] !== undefined && isValid([key]);
   const copied: Settings = Object.fromEntries(
-    ["files", "tls", "proxy", "hosts"].filter(has).map((key) => [key, document[key]]),
+    ["files", "tls", "proxy", "proxies", "hosts"].filter(has).map((key) => [key, document[key]]),
   );
   return {
     ...copied,

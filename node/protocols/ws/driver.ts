@@ -118,7 +118,7 @@ export class WsDriver implements Driver {
     let destination = this.#destinations.get(key);
     if (destination === undefined) {
       if (this.#destinations.size >= MAX_POOLS) this.#destinations.clear();
-      const endpoint = endpointOf(new URL(origin), this.#guard, () => [], { serverName, network });
+      const endpoint = endpointOf(new URL(request.origin), this.#guard, () => [], { serverName, network });
       this.#destinations.set(key, (destination = { endpoint, count: this.#count }));
     }
     return destination;

@@ -154,7 +154,7 @@ test("a proxy in the environment is named, without its value, if other tools wou
   const plan = { kind: "flow", targets: ["https://www.shop.test:443"] };
   const value = "http://ann:secret@proxy";
   assert.match(proxyNotice(plan, { https_proxy: value }), /^https_proxy is set but not used[^@]*$/);
-  assert.match(proxyNotice({ kind: "k6", targets: [] }, { ALL_PROXY: value }), /^ALL_PROXY /);
+  assert.match(proxyNotice(plan, { ALL_PROXY: value }), /^ALL_PROXY /);
   for (const env of [{ HTTP_PROXY: value }, { HTTPS_PROXY: "" }, { HTTPS_PROXY: value, NO_PROXY: "a, .shop.test" }])
     assert.equal(proxyNotice(plan, env), null);
   assert.equal(proxyNotice({ ...plan, proxy: value }, { HTTPS_PROXY: value }), null);

@@ -75,7 +75,7 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
   });
   // A proxy or a mapped host would take the requests of the warm-up away from the stub server. Setup stays
   // because it declares variables, but a load thread never runs it.
-  const { proxy: _proxy, hosts: _hosts, tls: _tls, ...own } = plan;
+  const { proxy: _proxy, proxies: _proxies, hosts: _hosts, tls: _tls, ...own } = plan;
   const data = Object.fromEntries(
     Object.entries(plan.data).map(([name, table]) => [name, table.order === "unique" ? repeating(table) : table]),
   );

@@ -1,7 +1,7 @@
 // Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
 
 import type { PreparedRequest } from "../../../engine/base/driver.ts";
-import type { HttpProxy } from "../../../engine/base/network.ts";
+import type { ProxyServer } from "../../../engine/base/network.ts";
 import { type Body, piecesOf, sizeOf } from "../../../engine/base/request-body.ts";
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
@@ -35,14 +35,14 @@ interface StepParts extends StepFacts {
 /** Encodes the requests to one origin. */
 export class RequestEncoder {
   readonly #host: string;
-  readonly #proxy: HttpProxy | null;
+  readonly #proxy: ProxyServer | null;
   readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
   /** The last request that was encoded twice in a row. A step without variables passes this same object every time. */
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;
 
   /** `host` is the URL's host, including the port unless it is the scheme's default. With a `proxy`, requests have the absolute form. */
-  constructor(host: string, proxy: HttpProxy | null = null) {
+  constructor(host: string, proxy: ProxyServer | null = null) {
     this.#proxy = proxy;
     this.#host = host;
   }
@@ -93,6 +93,7 @@ export class RequestEncoder {
           if (request.http?.passesHeaders !== true) return null;
           connection = value;
         }
+        if (request.http?.addsKeepAlive === false && !closesAfter) connection = value;
         closes ||= options.includes("close");
       } else if (key === "content-length") {
         if (!/^\d{1,15}$/.test(value)) return null;
@@ -102,8 +103,8 @@ export class RequestEncoder {
       }
     }
     if (connection !== null && closesAfter) connection += ", close";
-    connection ??= closes ? "close" : "keep-alive";
-    const after = ` HTTP/1.1\r\nhost: ${host}\r\nconnection: ${connection}\r\n${fields}`;
+    connection ??= closes ? "close" : request.http?.addsKeepAlive === false ? null : "keep-alive";
+    const after = ` HTTP/1.1\r\nhost: ${host}\r\n${connection === null ? "" : `connection: ${connection}\r\n`}${fields}`;
     return {
       method,
       headers,

@@ -9,7 +9,7 @@ import { MAX_HEADER_BYTES } from "../limits.ts";
 import { type Duplex, type Http2Request, OpenBody } from "./duplex.ts";
 import type { FieldList } from "./headers-reader.ts";
 import type { ResponseHeaders } from "./headers.ts";
-import { STREAM_WINDOW_BYTES } from "./limits.ts";
+import { REFUSAL_WAITS_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
 import { malformed } from "./outcome.ts";
 import type { Message } from "./request.ts";
 
@@ -48,6 +48,7 @@ export class Http2Call extends HttpCall {
   /** The trailer names and values, alternating, or null if no trailers have arrived. */
   #trailers: readonly string[] | null = null;
   #received = 0;
+  #refusals = 0;
 
   constructor(request: Http2Request, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
     super(request, sink, deadlines, startMs);
@@ -96,6 +97,18 @@ export class Http2Call extends HttpCall {
     this.bodySent = 0;
     this.receiveWindow = STREAM_WINDOW_BYTES;
     this.carrier = null;
+  }
+
+  /**
+   * Handles REFUSED_STREAM, which says that the target has not processed the request (RFC 9113, 8.7). Returns how long to
+   * wait before it is sent again, or undefined if it must fail.
+   */
+  onRefused(): number | undefined {
+    const waitMs = (this.request.http?.refusalWaitsMs ?? REFUSAL_WAITS_MS)[this.#refusals++];
+    if (waitMs === undefined || this.duplex !== null || this.firstByteMs > 0) return undefined;
+    this.move();
+    this.moves = 0;
+    return waitMs;
   }
 
   /** Handles response headers or trailers. Returns an error if they are not valid at this point in the stream. */

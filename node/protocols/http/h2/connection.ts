@@ -20,6 +20,7 @@ import {
   INITIAL_WINDOW_SIZE,
   NO_ERROR,
   PROTOCOL_ERROR,
+  REFUSED_STREAM,
 } from "./frames.ts";
 import type { FieldList } from "./headers-reader.ts";
 import { STREAM_WINDOW_BYTES, MAX_UNREAD_BYTES } from "./limits.ts";
@@ -251,8 +252,11 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     if (call === null) return this.#streams.wasOpened(stream);
     this.#remove(call);
     this.#owner.hasRoom(this);
-    call.resetCode = code;
-    call.fail(streamReset(code));
+    const waitMs = code === REFUSED_STREAM ? call.onRefused() : undefined;
+    if (waitMs === undefined) {
+      call.resetCode = code;
+      call.fail(streamReset(code));
+    } else setTimeout(() => this.#owner.move(call, streamReset(code)), waitMs).unref();
     this.#advance();
     return true;
   }

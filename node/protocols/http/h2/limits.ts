@@ -39,3 +39,9 @@ export const MAX_CACHED_BLOCK_BYTES = 1024;
  * memory on every connection.
  */
 export const STAGING_BYTES = 16 * 1024;
+
+/**
+ * A request whose stream the target refuses is sent again after each of these waits, and then fails. More or longer waits
+ * would hold up the VUs of a test whose target is shedding load.
+ */
+export const REFUSAL_WAITS_MS = [0, 10, 100];

@@ -15,7 +15,8 @@ import { engineFlowOf, usersOf } from "./scenarios.ts";
 import { Scope } from "./scope.ts";
 import type { Script } from "./script.ts";
 import { builtInVariables, deferredVariables, settingsOf } from "./settings.ts";
-import { type Environment, presentOf, setting } from "./templates.ts";
+import { type Environment, lateSetting, presentOf, setting } from "./templates.ts";
+import { tlsOf } from "./tls.ts";
 import { type Values, durationText, mapOf } from "./values.ts";
 import { splitWsTarget } from "./websocket.ts";
 
@@ -72,7 +73,7 @@ export function convertScript({ file, values, environment }: Script, options: Co
   const plan = {
     name: nameOf(file),
     target: targetsOf(settings, findings.origins, configAt.below("target")),
-    ...tlsOf(config),
+    ...tlsOf(config, configAt, lateSetting),
     defaults: defaultsOf(config, settings, findings.origins, options.isForReport),
     ...filled("data", payloads.tables),
     ...filled("setup", setup),
@@ -91,10 +92,6 @@ export function nameOf(file: string): string {
 export function scenarioOf({ executor, users }: Load, waitMs: number): Values {
   const wait = durationText(Math.ceil(waitMs / 1000) * 1000);
   return users === 1 ? { ...ONE_USER, maxDuration: wait } : { ...executor, gracefulStop: wait };
-}
-
-export function tlsOf(config: Values): Values {
-  return String(mapOf(config["tls"])["rejectUnauthorized"]) === "false" ? { tls: { insecure: true } } : {};
 }
 
 export function ensuredBy(config: Values, env: Environment, at: Place): Bound[] {

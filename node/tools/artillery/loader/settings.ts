@@ -103,9 +103,6 @@ export function checkKeys(config: Values, isForReport: boolean, at: Place): void
     else if (!OWN_PLUGINS.includes(name))
       place.refuse(`${name} is a plugin that may change the requests; the plugins are ${OWN_PLUGINS.join(", ")}`);
   }
-  for (const key of Object.keys(mapOf(config["tls"])))
-    if (key !== "rejectUnauthorized")
-      at.below("tls", key).note("was left out; a plan takes its certificates from the files under its key tls");
 }
 
 /** Artillery fills in the templates of `config` before any user exists. */

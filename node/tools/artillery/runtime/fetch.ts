@@ -29,6 +29,7 @@ export async function fetchFor(user: User, input: unknown, init: unknown): Promi
   const first = {
     ...prepared(asked.method, url, headers, body, user.scope.timeoutSeconds * 1000, user),
     http: SHARED_CONNECTIONS,
+    network: user.scope.networkOfFetch,
   };
   const maxRedirects = asked.redirect === "follow" ? MAX_REDIRECTS : 0;
   try {

@@ -67,6 +67,8 @@ export class Scope {
   readonly plugins: Loose;
   /** This is the name of the plan's scenario, or that of the phase. */
   readonly name: string;
+  /** Node's own `fetch` ignores the proxy variables. */
+  readonly networkOfFetch: Network | undefined;
   readonly skipsThinking: boolean;
   readonly #failures = new Map<string, StepFailures>();
   readonly #madeUp = new Map<string, Step>();
@@ -81,7 +83,10 @@ export class Scope {
     this.context = { ...context, targets: new AnyTarget(context.arena.series) };
     this.name = phase ?? plan.scenarios[context.scenario]!.name;
     this.metrics = new Metrics(context.arena.series, phase === null ? this.name : null);
-    this.network = networkOf(plan, resources);
+    // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool.
+    const tls = { ...plan.tls, resume: config["http"]?.pool !== undefined };
+    this.network = networkOf({ ...plan, tls }, resources);
+    this.networkOfFetch = networkOf({ ...plan, proxies: undefined }, resources);
     this.timeoutSeconds = Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS;
     this.plugins = phase === null ? (config["plugins"] ?? {}) : {};
     this.skipsThinking = skipsThinking;
@@ -120,7 +125,7 @@ export class Scope {
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
   recordRefusal(origin: string, refusal: Exchange): string {
-    const { host, text: rest } = describeRefusal(origin, refusal);
+    const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     const { series } = this.context.arena;
     series.add(
       series.intern(seriesKey(REFUSED_HOSTS, [{ name: "host", value: host, isReserved: false }]), "counter"),

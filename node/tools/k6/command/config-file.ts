@@ -8,6 +8,7 @@ import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { readBounded } from "../../../loader/files/bounded-file.ts";
+import { isMap } from "../../../plan/syntax/is-map.ts";
 
 /** Certificates in `tlsAuth` are the largest values that such a file has. */
 const MAX_CONFIG_BYTES = 16 * 1024 * 1024;
@@ -17,6 +18,8 @@ export interface ConfigFile {
   /** The keys that a script's options have too. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly out: readonly string[];
+  /** Maps the name of an output to its settings. */
+  readonly collectors: Readonly<Record<string, unknown>>;
   readonly webDashboard: boolean;
 }
 
@@ -46,11 +49,11 @@ export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stder
     throw invalid("out must be an array of text");
   if (typeof (webDashboard ?? false) !== "boolean") throw invalid("webDashboard must be true or false");
   if (noArchiveUpload === true) warn(`${file}: noArchiveUpload has no effect: it is for Grafana Cloud`, io);
-  for (const name of Object.keys(collectors ?? {})) {
-    const why = name === "cloud" ? "it is for Grafana Cloud" : "set that output's K6_ variables instead";
-    warn(`${file}: collectors.${name} has no effect: ${why}`, io);
-  }
-  return { file, options, out: outputs, webDashboard: webDashboard === true };
+  const sections = collectors ?? {};
+  if (!isMap(sections) || !Object.values(sections).every((section) => isMap(section ?? {})))
+    throw invalid("collectors must have an object for each output");
+  if ("cloud" in sections) warn(`${file}: collectors.cloud has no effect: it is for Grafana Cloud`, io);
+  return { file, options, out: outputs, collectors: sections, webDashboard: webDashboard === true };
 }
 
 export function defaultConfigFile(env: Io["env"]): string {

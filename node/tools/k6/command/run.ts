@@ -13,6 +13,7 @@ import { printable } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { type Loaded, load } from "../../../loader/load.ts";
 import type { LoadedScript } from "../loader/load-script.ts";
+import { variablesOfCollectors } from "./collectors.ts";
 import { dashboardOf, isDashboard } from "./dashboard.ts";
 import { CommandLineError } from "./errors.ts";
 import { K6_VERSION } from "./flags.ts";
@@ -40,7 +41,8 @@ export async function run(source: string, settings: Settings, destination: Desti
   const forLoader = settings.forLoader(true, isLocal && translated.ui !== true);
   const inputs = [source, settings.config.file];
   using log = new K6Log(settings, inputs, bare, !isLocal || destination.values.agents > 1);
-  const io: Io = { ...bare, env: environmentOf(settings, forLoader.k6.features, bare.env), onScriptLog: log.onLog };
+  const env = { ...variablesOfCollectors(settings.config.collectors, outputs), ...bare.env };
+  const io: Io = { ...bare, env: environmentOf(settings, forLoader.k6.features, env), onScriptLog: log.onLog };
   const adaptation: Adaptation = {
     usesK6Names: true,
     async load(): Promise<Loaded> {

@@ -20,7 +20,10 @@ const IGNORED_VARIABLES: readonly (readonly [names: RegExp, why: string])[] = [
   [/^K6_(ADDRESS|LINGER|PROFILING_ENABLED)$/, "there is no REST API of k6"],
   [/^K6_(AUTO_EXTENSION_RESOLUTION|BINARY_PROVISIONING|BUILD_SERVICE_URL|DEPENDENCIES_MANIFEST)$/, EXTENSIONS],
   [/^K6_(ENABLE_COMMUNITY_EXTENSIONS|PROVISION_\w+|STATSD_\w+)$/, EXTENSIONS],
-  [/^K6_(HOSTS|THRESHOLDS|TLSAUTH|TLS_VERSION)$/, "set that option in the script or in the configuration file"],
+  [
+    /^K6_(HOSTS|THRESHOLDS|TLSAUTH|TLS_VERSION)$/,
+    "k6 cannot read it either; set that option in the script or in the configuration file",
+  ],
   [/^K6_SECRET_SOURCE_URL_/, "secrets are not fetched from a URL"],
   [/^K6_USAGE_REPORT_URL$/, "loadswarm never reports usage"],
   [/^SSLKEYLOGFILE$/, "the keys of TLS sessions are not logged"],

@@ -13,6 +13,19 @@ export const sources: readonly Source[] = [
     options: [...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS],
     recognises: (input) => isScriptFile(input.name) || isK6Archive(input.head()),
     isArchive: isK6Archive,
+    // These are the rules of Go's ProxyFromEnvironment.
+    proxiesIn(env) {
+      const set = (name: string): string | undefined => [name, name.toLowerCase()].find((each) => env[each]);
+      const [http, https] = [set("HTTP_PROXY"), set("HTTPS_PROXY")];
+      return {
+        http,
+        https,
+        ws: http,
+        wss: https,
+        except: env["NO_PROXY"] || env["no_proxy"] || undefined,
+        loopback: false,
+      };
+    },
     module: () => import("./read.ts"),
   },
 ];

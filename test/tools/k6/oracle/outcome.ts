@@ -32,8 +32,8 @@ export type Tool = (
 const EXPORT_FILE = "export.json";
 const DECOMPRESSORS = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSync, zstd: zstdDecompressSync };
 
-/** These headers describe the connection, or repeat the request line. */
-const IGNORED_HEADERS = new Set(["connection", ":method", ":path", ":scheme"]);
+/** These headers repeat the request line. */
+const IGNORED_HEADERS = new Set([":method", ":path", ":scheme"]);
 
 /** These metrics depend on the clock or on the bytes of the default user agent, or only one tool has them. */
 const UNCOMPARED_METRICS =

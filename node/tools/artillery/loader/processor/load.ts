@@ -8,6 +8,7 @@ import { mediaTypeOf } from "../../../../loader/convert/http.ts";
 import { filled } from "../../../../loader/convert/plan-text.ts";
 import { withBlobs } from "../../../../loader/files/blobs.ts";
 import type { LoadedPlan } from "../../../../loader/files/plan-file.ts";
+import { checkTls } from "../../../../loader/files/referenced-files.ts";
 import {
   OF_ONE_MACHINE,
   picked,
@@ -16,6 +17,7 @@ import {
   type Variables,
 } from "../../../../loader/options/environment.ts";
 import type { Context } from "../../../../loader/source.ts";
+import { tlsFiles } from "../../../../plan/files.ts";
 import { parsePlan } from "../../../../plan/parse.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
@@ -29,11 +31,12 @@ import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
 import { Place } from "../notes.ts";
 import { payloadsOf } from "../payload.ts";
 import { loadOf } from "../phases.ts";
-import { checkTarget, ensuredBy, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf, tlsOf } from "../plan.ts";
+import { checkTarget, ensuredBy, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
 import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
 import type { Script } from "../script.ts";
 import { checkKeys, noteEarlyTemplate } from "../settings.ts";
 import type { Environment } from "../templates.ts";
+import { tlsOf } from "../tls.ts";
 import { type Values, listOf, mapOf } from "../values.ts";
 import { type Compiled, compileProcessor, findProcessor } from "./compile.ts";
 import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
@@ -71,7 +74,10 @@ export async function loadWithProcessor(
   const load = loadOf(written, env, configAt);
   const files = new RunFiles(folder, context.origin !== "user", maxFilesBytes);
   const mediaTypes = addListedFiles(config["includeFiles"], survey, files, configAt.below("includeFiles"));
+  const { tls } = tlsOf(config, configAt);
+  addTlsFiles(tls, folder, files, configAt);
   throwRefusals(script, at);
+  checkTls(tls, files.contents, script.file);
   const { compiled, init } = await inspect(
     entry,
     folder,
@@ -98,7 +104,7 @@ export async function loadWithProcessor(
   const timeout = `${LONGEST_USER_MS}ms`;
   const plan = {
     name: nameOf(script.file),
-    ...tlsOf(config),
+    tls,
     script: {
       bundle: ARTILLERY_BUNDLE,
       env: sent,
@@ -176,6 +182,14 @@ function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles,
     else if (files.addAll(pattern).length === 0) place.refuse(`there is no file ${path}`);
   }
   return Object.fromEntries(Array.from(files.contents.keys(), (path) => [path, mediaTypeOf(extname(path))]));
+}
+
+/** Replaces each path in `tls` by the name under which its file travels. */
+function addTlsFiles(tls: Values | undefined, folder: string, files: RunFiles, at: Place): void {
+  for (const { name, path } of tlsFiles(tls)) {
+    if (files.add(resolve(folder, name)) === null) at.below(...path).refuse(`there is no file ${name}`);
+    tls![path.at(-1)!] = resolve(folder, name);
+  }
 }
 
 async function inspect(

@@ -3,9 +3,11 @@
 import { createPrivateKey } from "node:crypto";
 import { getCACertificates } from "node:tls";
 import type { Driver, HttpOptions } from "../../../../engine/base/driver.ts";
-import { type Network, networkOf } from "../../../../engine/base/network.ts";
+import type { Network } from "../../../../engine/base/network.ts";
+import { trustSystem } from "../../../../engine/base/system-trust.ts";
 import { timeoutText } from "../../../../plan/schema/grpc-codes.ts";
 import { areEqual } from "../http/headers.ts";
+import { networkOfScript } from "../vu/network.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 import { CallOperation, ConnectOperation } from "./operation.ts";
@@ -86,14 +88,14 @@ function originOf(address: string, isPlain: boolean): string {
   return url.origin;
 }
 
-/** As in k6, `cacerts` are trusted besides the system's authorities. */
-function networkFor({ plan, script }: Scope, { cert, key, password, cacerts }: TlsParams): Network | undefined {
+/** As in k6, `cacerts` are trusted besides the system's authorities, and the proxy variables do not apply. */
+function networkFor(scope: Scope, { cert, key, password, cacerts }: TlsParams): Network {
+  if (cacerts !== undefined) trustSystem();
   const own = {
     ...(cacerts === undefined ? {} : { ca: [cacerts, getCACertificates()].flat().join("\n") }),
     ...(cert && key ? { cert, key: password ? decrypted(key, password) : key } : {}),
   };
-  const settings = Object.keys(own).length === 0 ? plan : { ...plan, tls: { ...plan.tls, ...own } };
-  return networkOf(settings, script.source.resources);
+  return networkOfScript(scope, { tls: own, proxies: undefined });
 }
 
 function decrypted(key: string, passphrase: string): string {

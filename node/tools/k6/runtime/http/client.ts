@@ -1,9 +1,10 @@
 // Remembers, for all VUs of a scenario, what their requests have in common: parsed URLs, operations and encoded heads.
 
 import type { Driver, HttpOptions, PreparedRequest } from "../../../../engine/base/driver.ts";
-import { type Network, networkOf, networkWithOcspOf } from "../../../../engine/base/network.ts";
+import type { Network } from "../../../../engine/base/network.ts";
 import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
 import { MAX_CACHED_URLS } from "../vu/limits.ts";
+import { networkOfScript } from "../vu/network.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { ExpectedStatuses } from "./expected.ts";
@@ -17,6 +18,8 @@ const MAX_OPERATIONS_PER_SET = 16;
 const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
 /** The encoded request is kept for each URL only if its body is at most this long. */
 const MAX_CACHED_BODY_LENGTH = 4096;
+/** These are the waits of Go's HTTP/2 client. */
+const REFUSAL_WAITS_MS = [0, 1000, 2000, 4000, 8000, 16_000, 32_000];
 
 /** The drivers cache the encoded head of a request by this object, for as long as its headers stay the same. */
 class Step {
@@ -73,14 +76,17 @@ export class HttpClient {
     this.#scope.script.logOnce("warn", `The header ${name} is not sent, here or in k6.`);
 
   constructor(scope: Scope) {
-    const { options, source } = scope.script;
+    const { options } = scope.script;
     this.defaultHeaders = ["User-Agent", options.userAgent ?? USER_AGENT];
     this.#scope = scope;
     this.#driver = scope.context.protocols.driverOf("http");
-    this.#network = (readsOcsp(scope) ? networkWithOcspOf : networkOf)(scope.plan, source.resources);
+    const network = networkOfScript(scope);
+    this.#network = readsOcsp(scope) ? { ...network, key: `${network.key} ocsp`, asksForOcsp: true } : network;
     this.#http = {
       version: "auto",
       addsUserAgent: false,
+      addsKeepAlive: false,
+      refusalWaitsMs: REFUSAL_WAITS_MS,
       passesHeaders: true,
       // As in k6, the requests of a batch share one HTTP/2 connection.
       streams: 100,

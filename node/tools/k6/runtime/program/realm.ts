@@ -4,6 +4,7 @@ import { compileFunction } from "node:vm";
 import { hardenRealm } from "../../../../engine/javascript/hardening.ts";
 import type { VuHost } from "../contract.ts";
 import { codeMakersOf, scopeOf } from "./generated-code.ts";
+import { listLazyFields } from "./listing.ts";
 import { dropLocales } from "./locale.ts";
 
 const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
@@ -49,6 +50,7 @@ const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
 export function evaluator(code: string, filename: string): (globals?: Record<string, unknown>) => unknown {
   hardenRealm();
   dropLocales();
+  listLazyFields();
   const body = `"use strict";\n${code}\n`;
   // The body must parse on its own, or it could close the function around it and continue outside of the scope.
   compileFunction(body, [], { filename, lineOffset: -1 });

@@ -63,7 +63,7 @@ export class Scope {
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
   recordRefusal(origin: string, refusal: Exchange): string {
-    const { host, text: rest } = describeRefusal(origin, refusal);
+    const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     this.context.arena.series.add(this.#untagged.with("host", host).slotOf(REFUSED_HOSTS, "counter"), 1);
     const text = `The script sends to ${rest}`;
     if (this.scenario !== null) this.script.logOnce("error", text);

@@ -2,11 +2,12 @@
 
 import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../../../engine/base/error-details.ts";
-import { type Network, networkOf } from "../../../../engine/base/network.ts";
+import type { Network } from "../../../../engine/base/network.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { SWITCHING_PROTOCOLS } from "../../../../protocols/ws/handshake.ts";
+import { networkOfScript } from "../vu/network.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 
@@ -22,12 +23,12 @@ export class HandshakeOperation extends Operation {
   }
 
   private constructor(scope: Scope, { table, tags }: TagSet) {
-    const { context, scenario, plan, script } = scope;
+    const { context, scenario } = scope;
     const { value: name, isReserved } = tags.find((tag) => tag.name === "name")!;
     const failures = new StepFailures(table.recorder, scenario?.name ?? "", name, NO_EVALUATION, isReserved);
     const driver = context.protocols.driverOf("ws");
     super({ name, protocol: "ws", driver, evaluation: NO_EVALUATION, context, failures }, tags);
-    this.network = networks.getOrInsertComputed(scope, () => networkOf(plan, script.source.resources));
+    this.network = networks.getOrInsertComputed(scope, () => networkOfScript(scope));
   }
 
   override record(request: PreparedRequest, exchange: Exchange): boolean {

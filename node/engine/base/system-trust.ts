@@ -1,0 +1,85 @@
+// Makes TLS connections trust the authorities of the operating system, besides those that Node brings.
+
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Linux distributions and the BSDs keep their authorities in the first of these files that exists. */
+const BUNDLES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/pki/tls/cacert.pem",
+  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+/** Each certificate has a variable of its own, because Linux limits the size of one. */
+const VARIABLE = "TRUSTED_CERTIFICATE_";
+
+let isTrusted = false;
+
+/** Call this before a TLS context is made. It holds for the calling thread. */
+export function trustSystem(): void {
+  if (isTrusted) return;
+  isTrusted = true;
+  const tls = process.getBuiltinModule("node:tls");
+  const isSandbox = process.permission !== undefined;
+  const inherited = Object.entries(process.env).flatMap(([name, pem]) => (name.startsWith(VARIABLE) ? [pem!] : []));
+  // On Linux, Node's own reader would parse hundreds of certificates that it already has, which takes 90 ms.
+  const ofKeychain = ["darwin", "win32"].includes(process.platform) ? tls.getCACertificates("system") : [];
+  const found = [...(isSandbox ? inherited : certificatesInFiles(process.env)), ...ofKeychain];
+  if (found.length === 0) return;
+  const known = tls.getCACertificates("default");
+  const added = without(found, known).filter(isReadable);
+  if (added.length > 0) tls.setDefaultCACertificates([...known, ...added]);
+}
+
+/** A sandbox may not read the system's files, so it gets their certificates in these variables. */
+export function trustVariables(env: Environment): Record<string, string> {
+  return Object.fromEntries(certificatesInFiles(env).map((pem, i) => [VARIABLE + i, pem]));
+}
+
+/** Returns those that Node lacks. As in Go and OpenSSL, a file that cannot be read adds none. */
+function certificatesInFiles(env: Environment): string[] {
+  const file = env["SSL_CERT_FILE"] || BUNDLES.find((path) => textOf(path) !== "");
+  const folders = (env["SSL_CERT_DIR"] ?? "").split(delimiter).filter((folder) => folder !== "");
+  const paths = [...(file === undefined ? [] : [file]), ...folders.flatMap(filesIn)];
+  const all = paths.flatMap((path) => textOf(path).match(CERTIFICATE) ?? []);
+  return without(all, process.getBuiltinModule("node:tls").rootCertificates);
+}
+
+/** Also removes repetitions. Two texts of one certificate differ only in where their lines end. */
+function without(all: readonly string[], known: readonly string[]): string[] {
+  const keyOf = (pem: string): string => pem.replace(/\s/g, "");
+  const byKey = new Map(all.map((pem) => [keyOf(pem), pem]));
+  for (const pem of known) byKey.delete(keyOf(pem));
+  return [...byKey.values()];
+}
+
+function filesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder).map((name) => join(folder, name));
+  } catch {
+    return [];
+  }
+}
+
+function textOf(path: string): string {
+  try {
+    // Reading a pipe or a device might never end.
+    return statSync(path).isFile() ? readFileSync(path, "latin1") : "";
+  } catch {
+    return "";
+  }
+}
+
+/** One damaged certificate would make Node refuse the whole list. */
+function isReadable(pem: string): boolean {
+  try {
+    return new (process.getBuiltinModule("node:crypto").X509Certificate)(pem).raw.length > 0;
+  } catch {
+    return false;
+  }
+}
