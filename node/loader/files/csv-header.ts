@@ -148,7 +148,12 @@ function compare(a: readonly number[], b: readonly number[]): number {
 function countWanted({ cells, title }: Reading, wanted: ReadonlySet<string>): number {
   const names = cells.map(({ value }) => value);
   // Any line has a `column1`, so only names that are written out can identify a header below a title.
-  return new Set(title.length === 0 ? fieldNames(names) : names.map(variableName)).intersection(wanted).size;
+  const found = title.length === 0 ? fieldNames(names) : names.map(variableName);
+  const lowered = (all: Iterable<string>): Set<string> => new Set(Array.from(all, (name) => name.toLowerCase()));
+  // Names in another letter case count too, but all of them together for less than one that is exact.
+  return (
+    new Set(found).intersection(wanted).size + lowered(found).intersection(lowered(wanted)).size / (wanted.size + 1)
+  );
 }
 
 /** Returns true if the supposed title may be the real header or a row, which must never be dropped in silence. */

@@ -8,7 +8,15 @@ import { isMap } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
 import { readScalar } from "../syntax/schema-kit.ts";
 import { definedBy, expressionsOf, writtenSteps } from "../syntax/step-tree.ts";
-import { BUILTINS, parseTemplate, referencesIn, stringsIn, takeName, variableName } from "../syntax/template.ts";
+import {
+  BUILTINS,
+  TIMESTAMP,
+  parseTemplate,
+  referencesIn,
+  stringsIn,
+  takeName,
+  variableName,
+} from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";
 
 /** One entry under the plan's `data` key, as the user wrote it. */
@@ -114,20 +122,46 @@ export function variableNames(document: string): VariableNames {
 export function withTables(document: string, tables: Readonly<Record<string, DataTable>>): string {
   const plan = JSON.parse(document) as Record<string, unknown>;
   const { used, defined } = variableNames(document);
-  const columns = Object.values(tables).flatMap((table) => table.fields);
+  const renamed = inOtherCase(
+    Object.values(tables).flatMap((table) => table.fields),
+    used,
+    defined,
+  );
+  const columns = Object.values(tables).flatMap((table) => table.fields.map(renamed));
   const counts = Map.groupBy([...defined, ...columns], (name) => name);
   const taken = new Set(counts.keys());
   const data = { ...tablesOf(plan) };
   for (const [name, table] of Object.entries(tables)) {
-    const fields = table.fields.map((field) =>
-      counts.get(field)!.length === 1 || used.has(field) ? field : takeName(variableName(`${name}_${field}`), taken),
-    );
+    const fields = table.fields
+      .map(renamed)
+      .map((field) =>
+        counts.get(field)!.length === 1 || used.has(field) ? field : takeName(variableName(`${name}_${field}`), taken),
+      );
     const { order } = data[name] as TableDocument;
     const { file, rowCount, rows } = table;
     const source = file === undefined ? withinFieldLimit({ fields, rows }, used) : { fields, file, rowCount };
     data[name] = { ...source, order };
   }
   return JSON.stringify({ ...plan, data });
+}
+
+/**
+ * Returns the function that gives a column the name under which the plan uses it, if the two differ only in letter case.
+ * That needs exactly one such column and one such name. A built-in `timestamp` gives way only to its exact name.
+ */
+function inOtherCase(
+  columns: readonly string[],
+  used: ReadonlySet<string>,
+  defined: ReadonlySet<string>,
+): (column: string) => string {
+  const byLowerCase = (names: Iterable<string>) => Map.groupBy(names, (name) => name.toLowerCase());
+  const [ofColumns, wanted] = [byLowerCase(columns), byLowerCase(used.difference(new Set([...defined, TIMESTAMP])))];
+  return (column) => {
+    const names = wanted.get(column.toLowerCase());
+    return names?.length === 1 && ofColumns.get(column.toLowerCase())!.length === 1 && !used.has(column)
+      ? names[0]!
+      : column;
+  };
 }
 
 /** A table with too many columns keeps those that are used, and its first one, so that it is never empty. */
