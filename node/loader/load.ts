@@ -3,16 +3,18 @@
 import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import type { LogLine } from "../engine/base/resources.ts";
+import type { Plan } from "../plan/types.ts";
 import { TOOLS } from "../tools/table.ts";
+import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
 import { refuseForeign } from "./foreign.ts";
 import { blamingFlags, checkLoadFlags, HINTS_FOR_FILES, refuseGiven } from "./options/checks.ts";
 import type { SourceValues } from "./options/source-options.ts";
-import { overrideSettings } from "./overrides.ts";
+import { type Document, overrideSettings } from "./overrides.ts";
 import { PlanError } from "./plan-error.ts";
 import { proxyNotice } from "./proxy-notice.ts";
-import type { Context, Environment, Origin } from "./source.ts";
+import type { Context, Environment, Origin, Source } from "./source.ts";
 
 /** Says who loads a test, and what it may use. */
 export interface Caller {
@@ -83,11 +85,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);
-  const variables = document["proxy"] === undefined ? source.proxiesIn?.(context.env) : undefined;
-  const proxied =
-    (variables?.http ?? variables?.https) === undefined
-      ? null
-      : (await import("./proxy-variables.ts")).withProxies(JSON.stringify(document), loaded.plan, variables!, context);
+  const proxied = await withProxies(document, loaded.plan, source, context);
   const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =
     text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, input.shownName, null));
@@ -95,6 +93,22 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   if (notice !== null) context.warn(notice);
   const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);
   return { ...loaded, kind: source.kind, plan, blobs, document: canonical };
+}
+
+/** Returns the document with the proxies that its tool would take from the environment, or null if it has none. */
+async function withProxies(
+  document: Document,
+  plan: Plan,
+  source: Source,
+  { env, origin, warn }: Context,
+): Promise<ReturnType<typeof withBlobs> | null> {
+  const variables = source.proxiesIn?.(env) ?? {};
+  if (document["proxy"] !== undefined || (variables.http ?? variables.https) === undefined) return null;
+  const found = (await import("./proxy-variables.ts")).readProxies(plan, variables, env);
+  if (found === null) return null;
+  const same = origin === "agent" ? "; an agent with other proxy variables publishes a run of its own" : "";
+  warn(`the load goes through the proxy of ${found.text}, which --allow-target must allow too${same}`);
+  return withBlobs(JSON.stringify({ ...document, proxies: found.proxies }), found.logins);
 }
 
 function errorsOf(error: LoadswarmError): Diagnostic[] {

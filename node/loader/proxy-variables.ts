@@ -1,33 +1,37 @@
-// Puts the proxies that a tool would take from the environment into the plan, so that every agent uses the same.
+// Turns the proxy variables into the `proxies` of a plan, so that every agent uses the same.
 
 import { LoadswarmError } from "../common/errors.ts";
 import { loginFileOf } from "../engine/base/network.ts";
 import { proxiedSchemeOf } from "../engine/base/proxy-choice.ts";
 import { PROXY_SCHEME } from "../plan/schema/connection.ts";
-import type { Plan, ProxiedScheme } from "../plan/types.ts";
+import type { Plan, ProxiedScheme, Proxies } from "../plan/types.ts";
 import { toolOf } from "../tools/table.ts";
-import { withBlobs } from "./files/blobs.ts";
-import type { Context, ProxyVariables } from "./source.ts";
 
 const SCHEMES: readonly ProxiedScheme[] = ["http", "https", "ws", "wss"];
 
+export interface ReadProxies {
+  readonly proxies: Proxies;
+  /** The files with the credentials, by their names in the plan. */
+  readonly logins: Record<string, Uint8Array>;
+  /** Names the variables that apply, and their proxies. */
+  readonly text: string;
+}
+
 /**
- * Returns the document with its `proxies`, and the files with their credentials. It is unchanged if no proxy applies.
+ * In place of each URL, `variables` has the name of the variable that holds it. Returns null if no proxy applies.
  * @throws LoadswarmError CONFIG_INVALID, which does not repeat the URL, because that may hold a password
  */
-export function withProxies(
-  document: string,
+export function readProxies(
   plan: Plan,
-  variables: ProxyVariables,
-  { env, origin, warn }: Context,
-): ReturnType<typeof withBlobs> {
+  variables: Proxies,
+  env: Readonly<Record<string, string | undefined>>,
+): ReadProxies | null {
   // The targets of a script are known only when it runs, and a flow reaches none but its own.
   const needed = toolOf(plan).isScript
     ? SCHEMES.filter((scheme) => variables[scheme] !== undefined)
     : plan.targets.flatMap((target) => proxiedSchemeOf(variables, new URL(target)) ?? []);
-  if (needed.length === 0 || variables.except?.split(",").some((entry) => entry.trim() === "*"))
-    return { document, blobs: new Map() };
-  const { except, loopback, tunnel } = variables;
+  if (needed.length === 0 || variables.except?.split(",").some((entry) => entry.trim() === "*")) return null;
+  const { http: _http, https: _https, ws: _ws, wss: _wss, ...rules } = variables;
   const urls: Record<string, string> = {};
   const logins: Record<string, Uint8Array> = {};
   const uses = new Set<string>();
@@ -38,9 +42,7 @@ export function withProxies(
     if (username || password) logins[loginFileOf(scheme)] = Buffer.from(`${username}:${password}`);
     uses.add(`${name} (${url})`);
   }
-  const same = origin === "agent" ? "; an agent with other proxy variables publishes a run of its own" : "";
-  warn(`the load goes through the proxy of ${[...uses].join(" and ")}, which --allow-target must allow too${same}`);
-  return withBlobs(JSON.stringify({ ...JSON.parse(document), proxies: { ...urls, except, loopback, tunnel } }), logins);
+  return { proxies: { ...urls, ...rules }, logins, text: [...uses].join(" and ") };
 }
 
 function urlIn(name: string, value: string): URL {

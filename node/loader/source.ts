@@ -37,9 +37,6 @@ export interface Read {
 /** Throws a `LoadswarmError` for what is wrong with the input, which the loader turns into diagnostics. */
 export type Reader = (input: Input, context: Context) => Read | Promise<Read>;
 
-/** In place of each URL, this has the name of the variable that holds it. */
-export type ProxyVariables = Proxies;
-
 /** One form in which users bring a test of some tool. */
 export interface Source {
   readonly kind: string;
@@ -50,8 +47,11 @@ export interface Source {
   recognises?(input: Input): boolean;
   /** Returns true for the first bytes of a binary file that the source reads. */
   isArchive?(head: Uint8Array): boolean;
-  /** Reads the proxy variables by the tool's own rules. A source without this uses none of them. */
-  proxiesIn?(env: Environment): ProxyVariables;
+  /**
+   * Applies the tool's own rules to the proxy variables. In place of each URL, the result has the name of the variable
+   * that holds it. A source without this uses none of them.
+   */
+  proxiesIn?(env: Environment): Proxies;
   /** The code of a source is loaded only when a test needs it. */
   module(): Promise<{ read: Reader }>;
 }

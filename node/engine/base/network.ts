@@ -6,24 +6,14 @@ import { identityTemplates } from "../../plan/syntax/identity.ts";
 import type { Plan, ProxiedScheme, Proxies } from "../../plan/types.ts";
 import type { ConnectionOptions, ConnectionRules } from "./connection-rules.ts";
 import { matchesHost } from "./host-pattern.ts";
-import { type Address, addressOf, mapped } from "./hosts.ts";
+import { addressOf, mapped } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
-import { addressOfProxy, proxiedSchemeOf, proxyAddressFor } from "./proxy-choice.ts";
+import { addressOfProxy, type Login, type ProxyServer, proxiedSchemeOf, proxyAddressFor } from "./proxy-choice.ts";
 import type { RunInputs } from "./resources.ts";
-import type { Login } from "./socks.ts";
 
 const require = createRequire(import.meta.url);
 const SECRET = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
 const CONNECTION_OPTIONS = ["blacklistIPs", "blockHostnames", "dns", "localIPs", "tlsVersion", "tlsCipherSuites"];
-
-export interface ProxyServer extends Address {
-  readonly scheme: "http" | "https" | "socks5";
-  /** If true, plain HTTP goes through a tunnel too. */
-  readonly alwaysTunnels: boolean;
-  readonly login: Login | null;
-  /** The value of the `proxy-authorization` header, or null if the proxy's URL has no credentials. */
-  readonly authorization: string | null;
-}
 
 export interface Network {
   /** Requests share connections and TLS sessions only if their keys are equal. */

@@ -8,6 +8,17 @@ const SECRET = /\{\{\s*secret\.[\w.-]+\s*\}\}/g;
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 const DEFAULT_SOCKS_PORT = 1080;
 
+export type Login = readonly [user: string, password: string];
+
+export interface ProxyServer extends Address {
+  readonly scheme: "http" | "https" | "socks5";
+  /** If true, plain HTTP goes through a tunnel too. */
+  readonly alwaysTunnels: boolean;
+  readonly login: Login | null;
+  /** The value of the `proxy-authorization` header, or null if the proxy's URL has no credentials. */
+  readonly authorization: string | null;
+}
+
 type Settings = Pick<Plan, "proxy" | "proxies">;
 
 /** Returns the key of `proxies` that applies to a URL, or null if its connections are direct. */

@@ -8,8 +8,8 @@ import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, TIMED_OUT, timedOut } from "./error-details.ts";
 import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, authorityOf } from "./hosts.ts";
-import type { ProxyServer } from "./network.ts";
 import { errorOf, RequestError } from "./outcome.ts";
+import type { ProxyServer } from "./proxy-choice.ts";
 import { openSocksTunnel } from "./socks.ts";
 
 /** The response to CONNECT may have this many bytes. A larger limit lets a proxy take more memory. */

@@ -16,8 +16,9 @@ import type { Peer } from "./driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "./error-details.ts";
 import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
-import type { ProxyServer, Network } from "./network.ts";
+import type { Network } from "./network.ts";
 import { RequestError } from "./outcome.ts";
+import type { ProxyServer } from "./proxy-choice.ts";
 import { trustSystem } from "./system-trust.ts";
 
 const require = createRequire(import.meta.url);

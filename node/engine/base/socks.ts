@@ -3,12 +3,11 @@
 import { isIP, type Socket } from "node:net";
 import type { Address } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
+import type { Login } from "./proxy-choice.ts";
 
 const [VERSION, LOGIN_VERSION, CONNECT] = [5, 1, 1];
 const [NO_LOGIN, PASSWORD] = [0, 2];
 const [IPV4, NAME, IPV6] = [1, 3, 4];
-
-export type Login = readonly [user: string, password: string];
 
 /** Resolves when the socket leads to the target, and never if the socket closes first. @throws RequestError */
 export async function openSocksTunnel(socket: Socket, { host, port }: Address, login: Login | null): Promise<void> {

@@ -12,7 +12,7 @@ import { readJsonTable } from "../../../node/loader/files/json-table.ts";
 import { loadPlanText } from "../../../node/loader/files/plan-file.ts";
 import { unpacked } from "../../../node/loader/files/read-table.ts";
 import { proxyNotice } from "../../../node/loader/proxy-notice.ts";
-import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
+import { CERTIFICATE, KEY, PKCS12 } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -135,6 +135,21 @@ test("bodies and TLS files travel unchanged under their hash, and an unusable ke
   assert.equal(blobs.size, 3);
   assert.throws(() => load({}, { tls: { cert: "me.pem", key: "me.pem" } }), /plan.yaml: tls.key has no private key/);
   assert.throws(() => load({}, { tls: { ca: "none.pem" } }), { code: "PLAN_UNREADABLE", hint: /tls\.ca refers to it/ });
+});
+
+test("a PKCS#12 file is refused at once unless its passphrase opens it, or is a secret", () => {
+  const withPassphrase = (passphrase) => load({ "me.p12": PKCS12 }, { tls: { pfx: "me.p12", passphrase } });
+  for (const passphrase of ["example", "{{ secret.p }}"]) assert.ok("me.p12" in withPassphrase(passphrase).plan.files);
+  assert.throws(() => withPassphrase("wrong"), /tls.passphrase does not open it/);
+});
+
+test("a template finds a column in another letter case, if only one fits", () => {
+  const tableOf = (csv) =>
+    load({ "t.csv": csv }, { data: { t: { csv: "t.csv" } } }, { get: "/{{ name }}" }).plan.data.t;
+  assert.deepEqual(tableOf("Name,Age\nann,7\n").fields, ["name", "Age"]);
+  assert.deepEqual(tableOf("Our customers\nNAME\nann\n").rows, [["ann"]]);
+  assert.deepEqual(tableOf("Name,name\nann,bob\n").fields, ["Name", "name"]);
+  assert.throws(() => tableOf("Name,NAME\nann,bob\n"), /uses \{\{ name \}\}/);
 });
 
 test("files beyond the limit are refused by their size, before any of them is read", () => {

@@ -1,7 +1,7 @@
 // Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
 
 import type { PreparedRequest } from "../../../engine/base/driver.ts";
-import type { ProxyServer } from "../../../engine/base/network.ts";
+import type { ProxyServer } from "../../../engine/base/proxy-choice.ts";
 import { type Body, piecesOf, sizeOf } from "../../../engine/base/request-body.ts";
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";

@@ -74,10 +74,8 @@ export async function loadWithProcessor(
   const load = loadOf(written, env, configAt);
   const files = new RunFiles(folder, context.origin !== "user", maxFilesBytes);
   const mediaTypes = addListedFiles(config["includeFiles"], survey, files, configAt.below("includeFiles"));
-  const { tls } = tlsOf(config, configAt);
-  addTlsFiles(tls, folder, files, configAt);
+  const tls = tlsWithFiles(config, script.file, files, configAt);
   throwRefusals(script, at);
-  checkTls(tls, files.contents, script.file);
   const { compiled, init } = await inspect(
     entry,
     folder,
@@ -184,12 +182,16 @@ function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles,
   return Object.fromEntries(Array.from(files.contents.keys(), (path) => [path, mediaTypeOf(extname(path))]));
 }
 
-/** Replaces each path in `tls` by the name under which its file travels. */
-function addTlsFiles(tls: Values | undefined, folder: string, files: RunFiles, at: Place): void {
+/** Returns the plan's `tls`, in which each path is the name under which its file travels. */
+function tlsWithFiles(config: Values, file: string, files: RunFiles, at: Place): Values | undefined {
+  const { tls } = tlsOf(config, at);
+  const folder = dirname(file);
   for (const { name, path } of tlsFiles(tls)) {
     if (files.add(resolve(folder, name)) === null) at.below(...path).refuse(`there is no file ${name}`);
     tls![path.at(-1)!] = resolve(folder, name);
   }
+  checkTls(tls, files.contents, file);
+  return tls;
 }
 
 async function inspect(
