@@ -169,6 +169,11 @@ export interface Summary {
   durationSeconds: number;
   /** The longest time that the plan's load can take. It is absent for a run without an end, and in summaries of 0.1.0. */
   plannedSeconds?: number;
+  /**
+   * The run ends within this time, with its graceful stop and one attempt at its teardown. The field is absent once it
+   * has ended, and while its start or its end is open.
+   */
+  endsWithinSeconds?: number;
   /** The origins that the plan sends load to. For a script, these are up to 20 of those that it has used so far. */
   targets?: string[];
   /** `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. It is absent if none was. */
@@ -210,6 +215,8 @@ export interface Summary {
   noQuorum?: true;
   /** This is present if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;
+  /** This is present in a partial summary if the client gave up at its deadline, when agents may still have responded. */
+  overdue?: true;
   /**
    * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
    * arrived.

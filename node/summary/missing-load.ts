@@ -6,6 +6,7 @@ import { PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
 import { intervalS } from "./chart.ts";
 import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
+import { type LossCause, mainCause } from "./loss-causes.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
@@ -23,15 +24,28 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
-/** `brief` is the text without its details. `share` is the percentage of the load that the generator did not send. */
+/** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
 interface Shortfall {
   readonly text: string;
   readonly brief: string;
-  readonly share?: string;
+  readonly fraction?: number;
 }
 
 const because = (brief: string, detail: string): Shortfall[] => [{ text: `${brief}: ${detail}`, brief }];
-const unsent = (fraction: number, text: string): Shortfall[] => [{ text, brief: text, share: percent(fraction) }];
+
+function unsent(fraction: number, text: string, cause: LossCause | null = null): Shortfall[] {
+  const share = `${percent(fraction)} of the load`;
+  if (cause === null) return [{ text, brief: `the generator did not send ${share}`, fraction }];
+  const brief = cause.isSole
+    ? `${cause.text}, so ${share} was not sent`
+    : `${share} was not sent; main cause: ${cause.text}`;
+  return [{ text, brief, fraction }];
+}
+
+/** The list of usual causes would blame crashes for what something else is known to have lost. */
+function explained(cause: LossCause | null, usual: string): string {
+  return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
+}
 
 export function missingLoad(summary: Summary): string[] {
   return shortfallsOf(summary).map(({ text }) => text);
@@ -45,9 +59,9 @@ export function shortfallsOf(summary: Summary): Shortfall[] {
     ...refusals(summary),
     ...crashedThreads(summary),
     ...exhaustedData(summary),
-    ...missedIterations(summary),
-    ...lostVuTime(summary),
-    ...unsentRequests(summary),
+    ...[...missedIterations(summary), ...lostVuTime(summary), ...unsentRequests(summary)].sort(
+      (a, b) => (b.fraction ?? 1) - (a.fraction ?? 1),
+    ),
   ];
   const isEmpty = isFinished && summary.iterations.started === 0;
   return reasons.length === 0 && isEmpty
@@ -79,7 +93,8 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Shortfall[
   );
 }
 
-function missedIterations({ iterations, generator, state, refusals }: Summary): Shortfall[] {
+function missedIterations(summary: Summary): Shortfall[] {
+  const { iterations, generator, state, refusals } = summary;
   const { scheduled, lost } = iterations;
   // A run that was ended early drops its remaining iterations on purpose.
   const isExcused = (reason: string): boolean =>
@@ -93,11 +108,19 @@ function missedIterations({ iterations, generator, state, refusals }: Summary): 
     generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
   if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
   const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
-  if (lost <= dropped || refusals?.length) return unsent(missed / scheduled, reason);
-  return unsent(missed / scheduled, `${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`);
+  if (refusals?.length) return unsent(missed / scheduled, reason);
+  const cause = mainCause(summary, {
+    dropped,
+    lost,
+    loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
+  });
+  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason);
+  const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
+  return unsent(missed / scheduled, `${reason}; ${why}`, cause);
 }
 
-function lostVuTime({ vuTime, refusals, failedIterations, script, failures = [], agents }: Summary): Shortfall[] {
+function lostVuTime(summary: Summary): Shortfall[] {
+  const { vuTime, refusals, failedIterations, script, failures = [], agents } = summary;
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
@@ -115,10 +138,13 @@ function lostVuTime({ vuTime, refusals, failedIterations, script, failures = [],
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
   const causes = script ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
-  return unsent(
-    fraction,
-    refusals?.length ? reason : `${reason}; lost VU time belonged to ${causes}: see the agents' logs`,
-  );
+  if (refusals?.length) return unsent(fraction, reason);
+  const cause = mainCause(summary, {
+    dropped: 0,
+    lost: lostSeconds,
+    loadIn: ({ plannedVUs = 0, lostVUs = 0 }) => [plannedVUs, lostVUs],
+  });
+  return unsent(fraction, `${reason}; ${explained(cause, `lost VU time belonged to ${causes}`)}`, cause);
 }
 
 /** Finds iterations that started, and so look complete in the ledger, but whose requests never left the agent. */

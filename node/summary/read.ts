@@ -92,6 +92,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   endedAt: v.nullable(v.string()),
   durationSeconds: v.number(),
   plannedSeconds: v.exactOptional(amount),
+  endsWithinSeconds: v.exactOptional(amount),
   targets: v.exactOptional(v.array(v.string())),
   agents: v.object({
     planned: v.number(),
@@ -124,6 +125,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   refusals: v.exactOptional(v.array(v.object({ agent: v.string(), target: v.string() }))),
   noQuorum: flag,
   partial: flag,
+  overdue: flag,
   requests: v.object({
     total: v.number(),
     failed: v.number(),

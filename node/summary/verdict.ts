@@ -9,7 +9,7 @@ import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
-import { type Warning, warningsOf, warningText } from "./warnings.ts";
+import { type Warning, warningsOf, warningText, whyPartial } from "./warnings.ts";
 
 export interface Verdict {
   readonly word: "PASSED" | "FAILED" | "INCOMPLETE";
@@ -145,14 +145,14 @@ function passed(summary: Summary): Verdict {
 function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const plain = (text: string): Reason => ({ text, brief: text });
   const after = duration(summary.durationSeconds * 1000);
-  if (summary.partial) return [plain(`all agents became unreachable after ${after}, so the end is unknown`)];
+  if (summary.partial) return [plain(`${whyPartial(summary)} after ${after}, so the end is unknown`)];
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
     .map((warning) => ({ text: warningText(warning), brief: warning.topic }));
   if (summary.abort !== undefined && summary.abort.cause !== "script") return deciding;
   const brief = crossedText(summary);
   const crossed = crossedReasons(summary).map((text) => ({ text, brief }));
-  const unsent = summary.state === "finished" ? unsentLoad(summary) : [];
+  const unsent = summary.state === "finished" ? shortfallsOf(summary) : [];
   const isAborted = summary.state === "aborted" && summary.abort === undefined;
   const ofTarget = [...crossed, ...(result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [])];
   return [
@@ -166,15 +166,6 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
 export function crossedReasons(summary: Summary): string[] {
   const crossed = summary.thresholds.filter(isFailing);
   return crossed.map((one) => `threshold ${one.metric} ${one.expression} crossed (${measuredText(one, summary)})`);
-}
-
-function unsentLoad(summary: Summary): Reason[] {
-  const { lost } = summary.agents;
-  const briefOf = (share: string): string =>
-    lost > 0
-      ? `${counted(lost, "agent")} lost, so ${share} of the load was not sent`
-      : `the generator did not send ${share} of the load`;
-  return shortfallsOf(summary).map(({ text, brief, share }) => ({ text, brief: share ? briefOf(share) : brief }));
 }
 
 /** A threshold on a time may have been crossed through the generator's fault. */

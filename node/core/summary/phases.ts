@@ -1,10 +1,13 @@
 // Builds the parts of the summary that tell how a run was prepared, set up, aborted and torn down.
 
 import { MAX_REFUSALS, type Unready } from "../../metrics/results.ts";
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { durationMs } from "../../plan/schedule/duration.ts";
+import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
 import { needsPreparation, needsTeardown } from "../runs/phase-record.ts";
-import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
+import { closedAtMs, endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
@@ -40,6 +43,16 @@ export function phasesOf(
     ...(abort && { abort }),
     ...(unready.length > 0 && { unready }),
   };
+}
+
+/** Tells a client that follows a run when to stop waiting for its end. */
+export function endsWithinOf(run: RunRecord, nowMs: number): Pick<Summary, "endsWithinSeconds"> {
+  const { control, spec } = run;
+  if (control.stopAtMs === null && (control.startAtMs === null || isForever(durationMs(spec.plan)))) return {};
+  const isTeardownAhead = needsTeardown(run) && control.teardown === undefined;
+  const teardownMs = isTeardownAhead ? phaseTimeoutMs(spec.plan, "teardown")! : 0;
+  const untilMs = Math.max(closedAtMs(run), teardownUntilMs(run) + teardownMs);
+  return { endsWithinSeconds: Math.max(0, Math.ceil((untilMs - nowMs) / 1000)) };
 }
 
 const UNFINISHED = { outcome: "failed", error: "no agent finished the teardown in time" } as const;

@@ -49,7 +49,7 @@ import {
   trendOf,
 } from "./metrics.ts";
 import { mayBeMoving } from "./moving-work.ts";
-import { neverReady, phasesOf } from "./phases.ts";
+import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
@@ -129,6 +129,7 @@ export function summarise(
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
     ...plannedOf(plan, merged),
+    ...((!isFinal(clock) || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
     ...(!isFinal(clock) && loadsOf(members, merged)),
     iterations,
