@@ -51,13 +51,23 @@ npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/wr
 \`--remote-write-auth\` authorizes pushes with the pod's own identity. This was tested against mocks, and no cloud was tried.
 While the identity is refused, samples wait in the queue as in an outage, and the log names the reason and the remedy.
 
-- **\`sigv4\`** uses \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, or else the web identity that the service account
-  annotation \`eks.amazonaws.com/role-arn\` provides. EKS Pod Identity is not supported. The role needs \`aps:RemoteWrite\`.
-  The region comes from the URL or from \`AWS_REGION\`, and \`AWS_ENDPOINT_URL_STS\` names another token service.
+- **\`sigv4\`** uses the first of these: \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, the web identity that the service
+  account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
+  For that one, the NetworkPolicy of \`k8s/\` needs a rule for port 80 of 169.254.170.23. The role needs \`aps:RemoteWrite\`.
+  \`--remote-write-role ARN\` assumes a second role, and so does a profile with \`role_arn\`, which may have an \`external_id\`.
+  Profiles with SSO, MFA or \`credential_process\` are refused. The region comes from the URL, \`AWS_REGION\` or the profile,
+  and \`AWS_ENDPOINT_URL_STS\` names another token service.
 - **\`azure\`** uses the workload identity that the pod label \`azure.workload.identity/use: "true"\` and the service account
   annotation \`azure.workload.identity/client-id\` provide. Without it, the agent asks the metadata service (or
   \`AZURE_POD_IDENTITY_AUTHORITY_HOST\`) for the managed identity in \`AZURE_CLIENT_ID\`, which the NetworkPolicy of \`k8s/\`
   blocks. The identity needs the role Monitoring Metrics Publisher. Only Azure's public cloud is supported.
+  The token proxy of an identity binding (\`AZURE_KUBERNETES_TOKEN_PROXY\`) is used if AKS names one.
+
+### Proxies
+
+Remote write, OTLP and the requests for credentials go through \`HTTPS_PROXY\`, or for \`http://\` through \`HTTP_PROXY\`.
+\`NO_PROXY\` lists the domains, addresses and address blocks to reach directly, or is \`*\`. Link-local addresses, and plain
+HTTP to loopback, never go through a proxy. Neither does the load.
 
 ## OpenTelemetry
 

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { proxyFor } from "../../common/push-proxy.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { TREND_STATS_HINT, type TrendStat, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
@@ -32,6 +33,8 @@ export interface RemoteWriteConfig {
   readonly maxAgeMs: number;
   /** The cloud whose identity authorizes pushes is `sigv4` or `azure`. */
   readonly auth?: string | null;
+  /** With `sigv4`, this is a second role to assume. */
+  readonly role?: string | null;
   readonly user: string | null;
   readonly passwordFile: string | null;
   readonly tokenFile: string | null;
@@ -88,6 +91,7 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
     trendStats,
     receiver: {
       url: url.href,
+      proxy: proxyFor(url, env),
       headers: headersOf(config.headers),
       authorization: authorizationOf(config),
       ...identityOf(config, url, env),
@@ -128,15 +132,20 @@ function headersOf(entries: readonly string[]): Record<string, string> {
 }
 
 function identityOf(
-  { auth, user, tokenFile }: RemoteWriteConfig,
+  { auth, role = null, user, tokenFile }: RemoteWriteConfig,
   url: URL,
   env: NodeJS.ProcessEnv,
 ): Pick<ReceiverSettings, "identity"> {
+  if (role && (auth !== "sigv4" || !/^arn:[\w-]+:iam::\d+:role\/\S+$/.test(role)))
+    throw invalidConfig(
+      "--remote-write-role needs --remote-write-auth sigv4 and the ARN of a role",
+      "write arn:aws:iam::ACCOUNT:role/NAME",
+    );
   if (!auth) return {};
   const cloud = oneOf(auth, ["sigv4", "azure"], "--remote-write-auth");
   if (user !== null || tokenFile !== null)
     throw invalidConfig("--remote-write-auth cannot be used with a user or a token file", "give only one of them");
-  return { identity: cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env)) : azureIdentity(env) };
+  return { identity: cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env), role) : azureIdentity(env) };
 }
 
 function awsVariablesOf(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

@@ -5,7 +5,8 @@ import { STATUS_CODES } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
-import { Pool } from "undici";
+import type { Dispatcher } from "undici";
+import { dispatcherFor, proxyFor } from "../../common/push-proxy.ts";
 import { backoffMs, retryAfterMs } from "../../metrics/backoff.ts";
 import { CollectorSettings, type Environment, MAX_RESPONSE_BYTES } from "./collector-settings.ts";
 
@@ -13,18 +14,21 @@ const RETRYABLE = [429, 502, 503, 504];
 
 export class Collector {
   readonly warnings: readonly string[];
-  readonly #pool: Pool;
+  readonly #origin: string;
+  readonly #pool: Dispatcher;
   readonly #timeoutMs: number;
   /** Exports go to the first of these paths. */
   readonly #paths: string[];
   readonly #headers: Record<string, string>;
+  #isClosed = false;
 
   /** `otherPath` is tried if the collector does not know the path of `url`. */
   constructor(url: string, userAgent: string, env: Environment, verifies = true, otherPath?: string) {
     const { warnings, tls, headers, isCompressed, timeoutMs } = new CollectorSettings(userAgent, env, verifies);
     const { origin, pathname, search } = new URL(url);
     this.warnings = warnings;
-    this.#pool = new Pool(origin, { allowH2: false, connect: tls, maxResponseSize: MAX_RESPONSE_BYTES });
+    this.#origin = origin;
+    this.#pool = dispatcherFor(origin, proxyFor(new URL(url), env), tls, { maxResponseSize: MAX_RESPONSE_BYTES });
     this.#timeoutMs = timeoutMs;
     this.#paths = [pathname, ...(otherPath === undefined ? [] : [otherPath])].map((path) => path + search);
     this.#headers = {
@@ -44,6 +48,7 @@ export class Collector {
       let notBeforeMs: number | null = null;
       try {
         const response = await this.#pool.request({
+          origin: this.#origin,
           path: this.#paths[0]!,
           method: "POST",
           headers: this.#headers,
@@ -61,7 +66,7 @@ export class Collector {
         throw new Error(`${status} ${STATUS_CODES[status] ?? ""}`);
       } catch (error) {
         const waitMs = backoffMs(attempt, Math.random(), notBeforeMs);
-        const isFinal = (status !== null && !RETRYABLE.includes(status)) || this.#pool.destroyed;
+        const isFinal = (status !== null && !RETRYABLE.includes(status)) || this.#isClosed;
         if (isFinal || performance.now() + waitMs >= untilMs) throw error;
         await sleep(waitMs, null, { ref: false });
       }
@@ -69,6 +74,7 @@ export class Collector {
   }
 
   close(): Promise<void> {
+    this.#isClosed = true;
     return this.#pool.destroy();
   }
 }

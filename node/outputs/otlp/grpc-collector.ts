@@ -2,6 +2,7 @@
 
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { gzipSync } from "node:zlib";
+import { proxyFor, tunnel } from "../../common/push-proxy.ts";
 import { CollectorSettings, type Environment, MAX_RESPONSE_BYTES } from "./collector-settings.ts";
 
 const PATH = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
@@ -11,10 +12,12 @@ const PREFIX_BYTES = 5;
 export class GrpcCollector {
   readonly warnings: readonly string[];
   readonly #origin: string;
+  readonly #proxy: string | null;
   readonly #settings: CollectorSettings;
 
   constructor(url: string, userAgent: string, env: Environment, verifies = true) {
     this.#origin = new URL(url).origin;
+    this.#proxy = proxyFor(new URL(url), env);
     this.#settings = new CollectorSettings(userAgent, env, verifies);
     this.warnings = this.#settings.warnings;
   }
@@ -25,7 +28,10 @@ export class GrpcCollector {
     const body = isCompressed ? gzipSync(message) : message;
     const prefix = Buffer.alloc(PREFIX_BYTES, Number(isCompressed));
     prefix.writeUInt32BE(body.length, 1);
-    const session = connect(this.#origin, tls);
+    const url = new URL(this.#origin);
+    const socket = this.#proxy === null ? null : await tunnel(this.#proxy, url, AbortSignal.timeout(timeoutMs));
+    const route = socket && (url.protocol === "https:" ? { socket } : { createConnection: () => socket });
+    const session = connect(url, { ...tls, ...route });
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
     const timer = setTimeout(() => reject(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
     session.on("error", reject);

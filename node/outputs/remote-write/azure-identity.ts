@@ -1,7 +1,15 @@
 // Gets tokens for Azure Monitor with the pod's workload identity or, without one, with the machine's managed identity.
 
-import { LoadswarmError } from "../../common/errors.ts";
-import { askTokenService, CachedCredentials, credential, serviceAccountToken } from "./cloud-credentials.ts";
+import { readFile } from "node:fs/promises";
+import { invalidConfig } from "../../common/errors.ts";
+import {
+  CachedCredentials,
+  credential,
+  parsedReply,
+  serviceAccountToken,
+  type TokenService,
+  tokenService,
+} from "./cloud-credentials.ts";
 import type { CloudIdentity } from "./receiver-settings.ts";
 
 const RESOURCE = "https://monitor.azure.com/";
@@ -11,16 +19,9 @@ export function azureIdentity(env: NodeJS.ProcessEnv): CloudIdentity {
   const file = env["AZURE_FEDERATED_TOKEN_FILE"];
   const ask = file ? workloadIdentity(env, file) : managedIdentity(env);
   const tokens = new CachedCredentials(async () => {
-    const text = await ask();
-    let reply: { access_token?: unknown; expires_in?: unknown };
-    try {
-      reply = JSON.parse(text) ?? {};
-    } catch {
-      // The parser's own message would quote the reply, which may hold a token.
-      throw new Error("Azure's token service did not reply with JSON");
-    }
-    const lifetimeMs = Number(reply.expires_in) * 1000;
-    return { value: credential(reply.access_token, "access_token"), renewAtMs: Date.now() + lifetimeMs / 2 };
+    const reply = parsedReply(await ask());
+    const lifetimeMs = Number(reply["expires_in"]) * 1000;
+    return { value: credential(reply["access_token"], "access_token"), renewAtMs: Date.now() + lifetimeMs / 2 };
   });
   return {
     headers: async () => ({ authorization: `Bearer ${await tokens.get()}` }),
@@ -32,13 +33,12 @@ export function azureIdentity(env: NodeJS.ProcessEnv): CloudIdentity {
 function workloadIdentity(env: NodeJS.ProcessEnv, file: string): () => Promise<string> {
   const { AZURE_CLIENT_ID: client, AZURE_TENANT_ID: tenant } = env;
   if (!client || !tenant) {
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
+    throw invalidConfig(
       "--remote-write-auth azure needs AZURE_CLIENT_ID and AZURE_TENANT_ID for a workload identity",
       "annotate the service account with azure.workload.identity/client-id",
     );
   }
-  const authority = (env["AZURE_AUTHORITY_HOST"] || "https://login.microsoftonline.com").replace(/\/$/, "");
+  const ask = authority(env, `/${tenant}/oauth2/v2.0/token`);
   return async () => {
     const body = new URLSearchParams({
       grant_type: "client_credentials",
@@ -47,9 +47,31 @@ function workloadIdentity(env: NodeJS.ProcessEnv, file: string): () => Promise<s
       client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
       client_assertion: await serviceAccountToken(file),
     });
-    const remedy = "give the identity a federated credential for the pod's service account";
-    return askTokenService(`${authority}/${tenant}/oauth2/v2.0/token`, { method: "POST", body }, remedy);
+    return ask({}, body);
   };
+}
+
+/** With an identity binding, AKS names a proxy in the cluster that takes the place of Microsoft Entra ID. */
+function authority(env: NodeJS.ProcessEnv, path: string): TokenService {
+  const remedy = "give the identity a federated credential for the pod's service account";
+  const proxy = env["AZURE_KUBERNETES_TOKEN_PROXY"];
+  const host = proxy || env["AZURE_AUTHORITY_HOST"] || "https://login.microsoftonline.com";
+  const address = host.replace(/\/$/, "") + path;
+  if (!proxy) return tokenService(address, env, remedy);
+  const { AZURE_KUBERNETES_SNI_NAME: servername, AZURE_KUBERNETES_CA_FILE: file, AZURE_KUBERNETES_CA_DATA: data } = env;
+  if (!proxy.startsWith("https://"))
+    throw invalidConfig("AZURE_KUBERNETES_TOKEN_PROXY must begin with https://", "use the value that AKS sets");
+  if (file && data)
+    throw invalidConfig("AZURE_KUBERNETES_CA_FILE and AZURE_KUBERNETES_CA_DATA are both set", "set only one of them");
+  return tokenService(
+    address,
+    env,
+    "bind the identity to the cluster, and let the service account use it",
+    async () => {
+      const ca = file ? await readFile(file, "utf8") : data;
+      return { ...(ca && { ca }), ...(servername && { servername }) };
+    },
+  );
 }
 
 function managedIdentity(env: NodeJS.ProcessEnv): () => Promise<string> {
@@ -57,6 +79,6 @@ function managedIdentity(env: NodeJS.ProcessEnv): () => Promise<string> {
   const query = new URLSearchParams({ "api-version": "2018-02-01", resource: RESOURCE });
   if (env["AZURE_CLIENT_ID"]) query.set("client_id", env["AZURE_CLIENT_ID"]);
   const remedy = "assign a managed identity to the machine, and name it in AZURE_CLIENT_ID";
-  return () =>
-    askTokenService(`${host}/metadata/identity/oauth2/token?${query}`, { headers: { metadata: "true" } }, remedy);
+  const ask = tokenService(`${host}/metadata/identity/oauth2/token?${query}`, env, remedy);
+  return () => ask({ metadata: "true" });
 }

@@ -1,11 +1,15 @@
 // Fetches and caches the short-lived credentials of a cloud identity. Amazon's and Azure's share this.
 
 import { readFile } from "node:fs/promises";
+import { invalidConfig } from "../../common/errors.ts";
+import { dispatcherFor, proxyFor, throughText, type TlsOptions } from "../../common/push-proxy.ts";
 
 /** A longer wait for a token service would hold up the pushes behind this one. */
 const TIMEOUT_MS = 10_000;
 /** This much of a refusal is quoted in the log. */
 const MAX_REASON_LENGTH = 400;
+/** Credentials have a few kilobytes. */
+const MAX_REPLY_BYTES = 2 ** 20;
 
 export interface Renewable<T> {
   readonly value: T;
@@ -35,17 +39,59 @@ export async function serviceAccountToken(file: string): Promise<string> {
   return (await readFile(file, "utf8")).trim();
 }
 
-/** Returns the body of a token service's reply. The error of a refusal names the service's reason and the remedy. */
-export async function askTokenService(url: string, request: RequestInit, remedy: string): Promise<string> {
-  const { origin } = new URL(url);
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const response = await fetch(url, { ...request, signal, redirect: "error" }).catch((error: Error) => {
-    const reason = error.cause instanceof Error ? error.cause.message : error.message;
-    throw new Error(`${origin} cannot be reached for credentials (${reason}); check the network policy`);
-  });
-  const text = await response.text();
-  if (response.ok) return text;
-  throw new Error(`${origin} gave no credentials (${response.status} ${text.slice(0, MAX_REASON_LENGTH)}); ${remedy}`);
+/** Posts a form, or without one sends a GET, and resolves to the body of the reply. */
+export type TokenService = (headers: Record<string, string>, form?: URLSearchParams) => Promise<string>;
+
+/**
+ * The error of a refusal names the service's reason and the remedy. `tls` is called for each request, because a file
+ * of certificates may be replaced. @throws LoadswarmError CONFIG_INVALID
+ */
+export function tokenService(
+  address: string,
+  env: NodeJS.ProcessEnv,
+  remedy: string,
+  tls = async (): Promise<TlsOptions> => ({}),
+): TokenService {
+  const url = URL.parse(address);
+  if (url === null || !/^https?:$/.test(url.protocol))
+    throw invalidConfig(`the token service ${address} is not an HTTP URL`, "correct the variable that names it");
+  const { origin, pathname, search } = url;
+  const proxy = proxyFor(url, env);
+  return async (headers, form) => {
+    const dispatcher = dispatcherFor(origin, proxy, await tls(), { maxResponseSize: MAX_REPLY_BYTES });
+    const content = form && { "content-type": "application/x-www-form-urlencoded" };
+    let status: number, text: string;
+    try {
+      const { statusCode, body } = await dispatcher.request({
+        origin,
+        path: pathname + search,
+        method: form ? "POST" : "GET",
+        headers: { ...headers, ...content },
+        body: form ? String(form) : null,
+        signal: AbortSignal.timeout(TIMEOUT_MS),
+      });
+      [status, text] = [statusCode, await body.text()];
+    } catch (error) {
+      const check = proxy === null ? "the network policy" : "the proxy and NO_PROXY";
+      const problem = `cannot be reached for credentials${throughText(proxy)} (${(error as Error).message})`;
+      throw new Error(`${origin} ${problem}; check ${check}`, { cause: error });
+    } finally {
+      void dispatcher.destroy();
+    }
+    if (status >= 200 && status < 300) return text;
+    // Amazon quotes the headers of a request whose signature is wrong.
+    const reason = text.replace(/(x-amz-security-token:)\S+/gi, "$1***").slice(0, MAX_REASON_LENGTH);
+    throw new Error(`${origin} gave no credentials (${status} ${reason}); ${remedy}`);
+  };
+}
+
+export function parsedReply(text: string): Record<string, unknown> {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    // The parser's own message would quote the reply, which may hold a token.
+    throw new Error("the token service did not reply with JSON");
+  }
 }
 
 /** After undici has rejected an invalid header, later requests on its pool never settle, so values are checked first. */

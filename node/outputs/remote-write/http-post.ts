@@ -1,6 +1,6 @@
 // Sends remote write requests over HTTP and handles headers, authorization, TLS and timeouts. Bodies are opaque here.
 
-import { Pool } from "undici";
+import { dispatcherFor, throughText } from "../../common/push-proxy.ts";
 import type { Protocol, ReceiverResponse } from "./receiver-response.ts";
 import type { ReceiverSettings } from "./receiver-settings.ts";
 import type { Post } from "./sender.ts";
@@ -23,13 +23,14 @@ export interface HttpPost {
 
 export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_MS): HttpPost {
   const { origin, pathname, search } = new URL(settings.url);
-  const { ca, cert, key, insecure, identity } = settings;
+  const { ca, cert, key, insecure, identity, proxy = null } = settings;
   const pem = Object.fromEntries(Object.entries({ ca, cert, key }).filter(([, text]) => text !== null));
-  const connect = { ...pem, rejectUnauthorized: !insecure, timeout: timeoutMs };
-  const pool = new Pool(origin, { connections: 1, pipelining: 1, allowH2: false, connect });
+  const connect = { ...pem, rejectUnauthorized: !insecure };
+  const pool = dispatcherFor(origin, proxy, connect, { connections: 1, connectTimeout: timeoutMs });
   const post: Post = async (body, protocol, signal) => {
     const authorization = settings.authorization === null ? {} : { authorization: await settings.authorization() };
-    const response = await pool.request({
+    const request = pool.request({
+      origin,
       path: pathname + search,
       method: "POST",
       headers: {
@@ -43,6 +44,9 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
       },
       body,
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+    });
+    const response = await request.catch((error: Error) => {
+      throw proxy === null ? error : new Error(`${error.message}${throughText(proxy)}`);
     });
     const [status, text] = [response.statusCode, await beginningOf(response.body)];
     if (identity !== undefined && (status === 401 || status === 403)) {

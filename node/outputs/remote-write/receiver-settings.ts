@@ -21,6 +21,8 @@ export interface ReceiverSettings {
    */
   readonly authorization: (() => Promise<string>) | null;
   readonly identity?: CloudIdentity;
+  /** The URL of the proxy through which the receiver is reached. */
+  readonly proxy?: string | null;
   /** The CA certificates in PEM format, or null to use Node's default trust store. */
   readonly ca: string | null;
   readonly cert: string | null;

@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, it } from "node:test";
-import { awsIdentity, signedHeaders } from "../../../node/outputs/remote-write/aws-identity.ts";
+import { awsIdentity } from "../../../node/outputs/remote-write/aws-identity.ts";
+import { signedHeaders } from "../../../node/outputs/remote-write/aws-signature.ts";
 import { azureIdentity } from "../../../node/outputs/remote-write/azure-identity.ts";
 import { createHttpPost } from "../../../node/outputs/remote-write/http-post.ts";
 

@@ -1,0 +1,80 @@
+// Chooses the proxy for pushes of metrics and for requests for credentials, from the variables that Go's programs read.
+
+import { BlockList, isIP, type Socket } from "node:net";
+import { Client, type Dispatcher, Pool, ProxyAgent } from "undici";
+import { invalidConfig } from "./errors.ts";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+export interface TlsOptions {
+  readonly ca?: string;
+  readonly servername?: string;
+  readonly rejectUnauthorized?: boolean;
+}
+
+/** A cloud's credentials are served on link-local addresses, which mean another machine to a proxy. */
+const NEVER_PROXIED = "169.254.0.0/16,fe80::/10,fd00:ec2::/32";
+const LOOPBACK = "localhost,127.0.0.0/8,::1";
+
+/** Returns null if `url` is to be reached directly. @throws LoadswarmError CONFIG_INVALID */
+export function proxyFor(url: URL, env: Environment): string | null {
+  const isSecure = url.protocol === "https:";
+  const name = isSecure ? "HTTPS_PROXY" : "HTTP_PROXY";
+  const read = (variable: string): string => env[variable] || env[variable.toLowerCase()] || "";
+  // Plain HTTP to this machine is a sidecar or a local receiver, and its credentials must not leave the machine.
+  const exempt = [read("NO_PROXY"), NEVER_PROXIED, isSecure ? "" : LOOPBACK].join(",").toLowerCase();
+  const given = read(name).trim();
+  if (given === "" || exempt.split(/[\s,]+/).some((entry) => entry !== "" && covers(entry, url))) return null;
+  const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
+  if (proxy !== null && /^https?:$/.test(proxy.protocol) && !/%(?![\da-f]{2})/i.test(proxy.href)) return proxy.href;
+  // The value is not quoted, because it may hold a password.
+  throw invalidConfig(
+    `${name} is not the URL of an HTTP proxy`,
+    `write http://[USER:PASSWORD@]HOST:PORT with percent-encoding, or add ${url.hostname} to NO_PROXY`,
+  );
+}
+
+/** An entry of NO_PROXY is `*`, an address block, or an address or a domain with an optional port. */
+function covers(entry: string, { hostname, port, protocol }: URL): boolean {
+  const host = hostname.replace(/^\[|\]$|\.$/g, "");
+  const [, name = entry, wantedPort] = /^\[(.*)\](?::(\d+))?$/.exec(entry) ?? /^([^:]*):(\d+)$/.exec(entry) ?? [];
+  if (wantedPort !== undefined && wantedPort !== (port || (protocol === "https:" ? "443" : "80"))) return false;
+  const [address = "", prefix] = name.split("/");
+  const version = isIP(address);
+  if (version === 0) return name === "*" || host === name || host.endsWith(name.replace(/^\*?\.?/, "."));
+  const [family, maxBits] = version === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
+  const bits = prefix === undefined ? maxBits : /^\d+$/.test(prefix) ? Number(prefix) : Number.NaN;
+  if (isIP(host) !== version || !(bits <= maxBits)) return false;
+  const block = new BlockList();
+  block.addSubnet(address, bits, family);
+  return block.check(host, family);
+}
+
+/** Returns the connections to one origin. `tls` applies to that origin, and never to the proxy. */
+export function dispatcherFor(
+  origin: string,
+  proxy: string | null,
+  tls: TlsOptions,
+  options: Pick<Pool.Options, "connections" | "maxResponseSize" | "connectTimeout"> = {},
+): Dispatcher {
+  const common = { ...options, allowH2: false };
+  if (proxy === null) return new Pool(origin, { ...common, connect: tls });
+  return new ProxyAgent({ ...common, uri: proxy, requestTls: tls, proxyTls: { allowH2: false } });
+}
+
+/** Opens a tunnel to the host of `url`, for a protocol that undici does not speak. */
+export async function tunnel(proxy: string, { hostname, port, protocol }: URL, signal: AbortSignal): Promise<Socket> {
+  const { origin, username, password } = new URL(proxy);
+  const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString("base64");
+  const host = `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
+  const headers = { host, ...(username !== "" && { "proxy-authorization": `Basic ${login}` }) };
+  const client = new Client(origin, { allowH2: false });
+  const { statusCode, socket } = await client.connect({ path: host, headers, signal }).finally(() => client.destroy());
+  if (statusCode === 200) return socket as Socket;
+  socket.on("error", () => undefined).destroy();
+  throw new Error(`the proxy ${new URL(proxy).host} responded with ${statusCode}`);
+}
+
+/** Returns the words that an error about a connection needs, so that nobody looks for the fault at the other end. */
+export function throughText(proxy: string | null): string {
+  return proxy === null ? "" : ` through the proxy ${new URL(proxy).host}`;
+}

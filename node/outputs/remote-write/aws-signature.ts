@@ -1,0 +1,29 @@
+// Signs requests with Amazon's Signature Version 4.
+// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
+
+import { createRequire } from "node:module";
+
+const require = createRequire(import.meta.url);
+
+export interface Keys {
+  readonly id: string;
+  readonly secret: string;
+  readonly token?: string | undefined;
+}
+
+/** Returns the headers that sign a POST. `place` is REGION/SERVICE. */
+export function signedHeaders(url: URL, body: Uint8Array, keys: Keys, place: string, at: Date): Record<string, string> {
+  const [region = "", service = ""] = place.split("/");
+  const time = at.toISOString().replace(/[-:]|\.\d+/g, "");
+  const headers = { host: url.host, "x-amz-date": time, ...(keys.token ? { "x-amz-security-token": keys.token } : {}) };
+  // Every agent loads this file, and few need the library.
+  const { RequestSigner } = require("aws4") as typeof import("aws4");
+  const request = { method: "POST", path: url.pathname + url.search, body: Buffer.from(body), region, service };
+  const signer = new RequestSigner(
+    // The sender sets the content type and the length itself.
+    { ...request, headers, doNotModifyHeaders: true },
+    { accessKeyId: keys.id, secretAccessKey: keys.secret },
+  );
+  signer.datetime = time;
+  return { ...headers, authorization: signer.authHeader() };
+}
