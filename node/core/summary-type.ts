@@ -215,8 +215,6 @@ export interface Summary {
   noQuorum?: true;
   /** This is present if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;
-  /** This is present in a partial summary if the client gave up at its deadline, when agents may still have responded. */
-  overdue?: true;
   /**
    * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
    * arrived.

@@ -125,7 +125,6 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   refusals: v.exactOptional(v.array(v.object({ agent: v.string(), target: v.string() }))),
   noQuorum: flag,
   partial: flag,
-  overdue: flag,
   requests: v.object({
     total: v.number(),
     failed: v.number(),

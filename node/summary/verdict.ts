@@ -9,7 +9,7 @@ import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
-import { type Warning, warningsOf, warningText, whyPartial } from "./warnings.ts";
+import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
 export interface Verdict {
   readonly word: "PASSED" | "FAILED" | "INCOMPLETE";
@@ -44,6 +44,9 @@ const DECIDING: readonly Warning["topic"][] = [
   "marked as failed",
 ];
 
+/** With these errors the target sent no response. */
+const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
+
 /** The line of the verdict fits a terminal of this width, unless it has a single reason that is longer. */
 const LINE_COLUMNS = 80;
 
@@ -54,7 +57,8 @@ const LINE_COLUMNS = 80;
 export function withOutcome(summary: Summary, code = exitCode(summary), reasons: readonly string[] = []): Summary {
   if (!hasEnded(summary) && !summary.partial) return summary;
   const isIncomplete = INCOMPLETE.includes(code) && exitCode(summary) !== EXIT.pass;
-  const result = code === EXIT.pass ? "passed" : isIncomplete ? "incomplete" : "failed";
+  const ofZero = summary.partial || untested(summary).length > 0 ? "incomplete" : "passed";
+  const result = code === EXIT.pass ? ofZero : isIncomplete ? "incomplete" : "failed";
   const all = result === "passed" ? [] : [...reasons, ...reasonsOf(summary, result).map(({ text }) => text)];
   if (result !== "passed" && all.length === 0) all.push(`the test set the exit code ${code}`);
   return { ...summary, outcome: { result, exitCode: code, reasons: all } };
@@ -114,13 +118,16 @@ function crossedText({ thresholds }: Summary): string {
 
 /** A pass is green only if it rests on thresholds and there is nothing to warn about. */
 function passed(summary: Summary): Verdict {
-  const { thresholds, requests, agents, checks } = summary;
+  const { thresholds, requests, agents, checks, generator } = summary;
   const held = thresholds.filter(({ ok }) => ok).length;
   const warnings = warningsOf(summary).filter(({ topic }) => topic !== "warn threshold");
   const failedChecks = Object.values(checks).filter(({ fails }) => fails > 0).length;
   const doubts = [
     ...(requests.failed > 0 ? [failedRequests(summary)[0]!.brief] : []),
     ...(agents.lost > 0 ? [`${counted(agents.lost, "agent")} lost`] : []),
+    ...(summary.state === "stopped" ? ["the run was stopped"] : []),
+    ...(requests.total + requests.unanswered === 0 ? ["no request was sent"] : []),
+    ...(generator.verdict === "bottleneck" ? ["the generator was overloaded"] : []),
     ...(failedChecks > 0 ? [`${counted(failedChecks, "check")} failed`] : []),
     ...new Set(warnings.reverse().flatMap(({ topic }) => (topic === "no success" && requests.failed > 0 ? [] : topic))),
   ];
@@ -145,7 +152,7 @@ function passed(summary: Summary): Verdict {
 function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const plain = (text: string): Reason => ({ text, brief: text });
   const after = duration(summary.durationSeconds * 1000);
-  if (summary.partial) return [plain(`${whyPartial(summary)} after ${after}, so the end is unknown`)];
+  if (summary.partial) return [plain(`no results came after ${after}, so the end is unknown`)];
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
     .map((warning) => ({ text: warningText(warning), brief: warning.topic }));
@@ -154,7 +161,9 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const crossed = crossedReasons(summary).map((text) => ({ text, brief }));
   const unsent = summary.state === "finished" ? shortfallsOf(summary) : [];
   const isAborted = summary.state === "aborted" && summary.abort === undefined;
-  const ofTarget = [...crossed, ...(result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [])];
+  const failed = result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [];
+  const isExplained = deciding.length + unsent.length > 0 || (result === "failed" && summary.requests.failed > 0);
+  const ofTarget = [...crossed, ...failed, ...(isExplained ? [] : untested(summary))];
   return [
     ...deciding,
     ...(summary.state === "stopped" ? [plain(`the run was stopped after ${after}`)] : []),
@@ -166,6 +175,25 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
 export function crossedReasons(summary: Summary): string[] {
   const crossed = summary.thresholds.filter(isFailing);
   return crossed.map((one) => `threshold ${one.metric} ${one.expression} crossed (${measuredText(one, summary)})`);
+}
+
+/**
+ * Says why a run has shown nothing about its target. As in k6, Locust and Artillery, that alone leaves the exit code
+ * at 0, but such a run has not passed.
+ */
+function untested(summary: Summary): Reason[] {
+  const { requests, errors, iterations, failedIterations, state } = summary;
+  const plain = (text: string): Reason[] => [{ text, brief: text }];
+  const sent = requests.total + requests.unanswered;
+  const unreached = errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
+  const isAllFailed = requests.failed === requests.total && unreached >= requests.total;
+  if (isAllFailed && requests.failed > 0) return failedRequests(summary);
+  const thrown = failedIterations?.exception ?? 0;
+  if (thrown > 0 && thrown >= iterations.completed) return plain("every iteration ended with an exception");
+  // A stream or a subscription that is open until the end has received something.
+  if (state !== "finished" || requests.total > 0 || requests.bytesReceived > 0) return [];
+  if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
+  return iterations.started > 0 && iterations.completed === 0 ? plain("no request or iteration ever ended") : [];
 }
 
 /** A threshold on a time may have been crossed through the generator's fault. */

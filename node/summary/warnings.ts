@@ -181,12 +181,10 @@ function noQuorum(summary: Summary): string[] {
   return ["the agent cannot reach a majority of the swarm, so load and results may be missing"];
 }
 
-export function whyPartial({ overdue }: Summary): string {
-  return overdue ? "the agents stopped sending results" : "all agents became unreachable";
-}
-
 function partial(summary: Summary): string[] {
   if (!summary.partial) return [];
   const after = duration(summary.durationSeconds * 1000);
-  return [`${whyPartial(summary)}; these are the last known results, after ${after}, and the outcome is unknown`];
+  return [
+    `the agents stopped sending results; these are the last known results, after ${after}, and the outcome is unknown`,
+  ];
 }

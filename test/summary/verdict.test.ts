@@ -61,11 +61,7 @@ const CASES = [
     "FAILED: setup failed: 401; no load was sent",
   ],
   [healthy({ markedFailed: { reason: "no stock" } }), 110, "FAILED: marked as failed: no stock"],
-  [
-    asPartial(withOutcome(healthy())),
-    112,
-    "INCOMPLETE: all agents became unreachable after 2m30s, so the end is unknown",
-  ],
+  [asPartial(withOutcome(healthy())), 112, "INCOMPLETE: no results came after 2m30s, so the end is unknown"],
 ];
 
 for (const [summary, code, line] of CASES)

@@ -40,7 +40,7 @@ const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegEx
     111,
     /agent b refused .* http:..x: .*--allow-target/,
   ],
-  ["a partial summary", { state: "running", partial: true }, 112, /artial: all agents became unreachable/],
+  ["a partial summary", { state: "running", partial: true }, 112, /artial: the agents stopped sending results/],
   ["every change", { changes: CHANGES }, 0, /0\.1 x the plan at 10s, paused at 20s, scaled to 1 x the plan at 30s/],
   [
     "a limit of the plan",

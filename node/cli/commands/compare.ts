@@ -39,7 +39,7 @@ export async function command({ values, positionals, io }: Invocation<"compare">
  */
 function assertComparable({ run, requests, series, partial }: Summary, hasLimit: boolean): void {
   if (hasLimit && partial) {
-    const message = `the summary of run ${run} is partial, because all agents became unreachable`;
+    const message = `the summary of run ${run} is partial, because the agents stopped sending results`;
     throw new LoadswarmError("UNREACHABLE", message, "Repeat the run, or leave out --max-worse.");
   }
   if (requests.total === 0)

@@ -11,6 +11,7 @@ from collections import Counter
 from typing import Any
 
 from .loading import describe, own_frames, shown_path
+from .unanswered import ERROR, Answers, request_of
 
 #: A batch carries this many log lines and counts the others. The agent shows fewer still.
 MAX_LOG_LINES = 500
@@ -26,6 +27,7 @@ def _packed(values: array[float]) -> str:
 class Results(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
+        self._answers = Answers()
         self._clear()
 
     def _clear(self) -> None:
@@ -47,6 +49,12 @@ class Results(logging.Handler):
         entry[1].append(math.nan if ms is None else ms)
         entry[0] += size or 0
 
+    def cut_off(self, greenlet: Any) -> None:
+        """Counts the request of a user that is being stopped as a timeout, if the target has left it unanswered."""
+        request = request_of(greenlet)
+        if request is not None and self._answers.is_overdue(request[2]):
+            self.request(*request, 0, 0, ERROR)
+
     def exception(self, exception: BaseException, tb: Any, **_: Any) -> None:
         frames = own_frames(tb)
         place = f"{shown_path(frames[-1].filename)}:{frames[-1].lineno}" if frames else ""
@@ -67,6 +75,9 @@ class Results(logging.Handler):
         self._lines.append({"level": level, "text": text.rstrip()[:MAX_TEXT_LENGTH]})
 
     def take(self) -> dict[str, Any]:
+        for (_, _, _, error), (_, times) in self._requests.items():
+            if error != ERROR:
+                self._answers.add(times)
         batch = {
             "requests": [
                 [str(method), str(name), status, error and error[:MAX_TEXT_LENGTH], size, _packed(times)]

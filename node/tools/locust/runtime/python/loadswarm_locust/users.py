@@ -190,6 +190,7 @@ class Users:
         gevent.joinall(greenlets, timeout=REQUEST_GRACE_SECONDS)
         for greenlet in self._finishing.intersection(greenlets):
             self._finishing.discard(greenlet)
+            self._results.cut_off(greenlet)
             self._interrupt(greenlet)
 
     def _interrupt(self, greenlet: Any) -> None:

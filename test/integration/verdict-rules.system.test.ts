@@ -1,0 +1,153 @@
+// Tests that the rules of the verdict hold for every kind of test: each way in which a run can be wrong, with the
+// command of each tool, gives the documented exit code and a last line that says what happened.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../support/agents.ts";
+import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
+import { LOCUST_2 } from "../support/python.ts";
+import { until } from "../support/until.ts";
+
+/** Each column writes a test whose iterations `get`, stay `idle`, keep the CPU `busy` or `throw`, and returns its command. */
+const COLUMNS = {
+  plan({ write, target, does, seconds }) {
+    const flow = does === "idle" ? [{ think: "10ms" }] : [{ get: "/" }];
+    const load = { executor: "constant-arrival-rate", rate: does === "busy" ? 500_000 : 30, maxVUs: 1_000_000 };
+    const scenarios = { s: { ...load, duration: `${seconds}s`, gracefulStop: "1s", flow } };
+    return ["run", write("plan.json", JSON.stringify({ name: "p", target, scenarios }))];
+  },
+  k6({ write, target, does, seconds }) {
+    const get = `http.get("${target}/");`;
+    const busy = `for (const end = Date.now() + 300; Date.now() < end; ); ${get}`;
+    const body = { get, idle: "", busy, throw: `throw new Error("broken");` }[does];
+    const load = { executor: "constant-arrival-rate", rate: 30, preAllocatedVUs: 30, maxVUs: 300 };
+    const options = JSON.stringify({ scenarios: { s: { ...load, duration: `${seconds}s`, gracefulStop: "1s" } } });
+    const script = `import http from "k6/http"; export const options = ${options}; export default () => { ${body} };`;
+    return ["k6", "run", write("script.js", script)];
+  },
+  Artillery({ write, target, does, seconds }) {
+    write(
+      "hooks.js",
+      `exports.busy = async () => { for (const end = Date.now() + 300; Date.now() < end; ); };
+       exports.throw = async () => { throw new Error("broken"); };`,
+    );
+    const hasCode = does === "busy" || does === "throw";
+    const flow =
+      does === "idle" ? [{ think: 0.01 }] : [...(hasCode ? [{ function: does }] : []), { get: { url: "/" } }];
+    const phases = [{ duration: seconds, arrivalRate: 30 }];
+    const config = { target, phases, http: { timeout: 2 }, ...(hasCode && { processor: "./hooks.js" }) };
+    return ["artillery", "run", write("test.yml", JSON.stringify({ config, scenarios: [{ flow }] }))];
+  },
+  Locust({ write, target, does, seconds }) {
+    const get = `self.client.get("/")`;
+    const body = { get, idle: "pass", busy: `sum(range(2 * 10**6)); ${get}`, throw: `raise ValueError("broken")` }[
+      does
+    ];
+    const file = `from locust import HttpUser, constant, task
+class Visitor(HttpUser):
+    wait_time = constant(0.1)
+    @task
+    def visit(self):
+        ${body}
+`;
+    const flags = ["--headless", "-u", "9", "-r", "100", "-t", `${seconds}s`, "-H", target];
+    return ["locust", "-f", write("locustfile.py", file), ...flags, "--python", LOCUST_2.python];
+  },
+};
+
+const REFUSED = [104, /must have at least one request/];
+const OVERLOADED = /lost by the generator|generator did not send|short of CPU|overloaded/;
+/** A cell has the exit code and the last line. `all` stands for the columns that are not named, and null for no test. */
+const ROWS = {
+  "a target that hangs": {
+    test: { path: "hung", seconds: 7 },
+    all: [0, /^INCOMPLETE: the target did not answer/],
+    Locust: [1, /^FAILED: .*the target did not answer 9 of 9 requests/],
+  },
+  "a target that hangs for a run too short to call it a timeout": {
+    test: { path: "hung", seconds: 2 },
+    all: [0, /^INCOMPLETE: the target did not answer/],
+    Locust: [0, /^INCOMPLETE: no request or iteration ever ended/],
+  },
+  "a target that is down": {
+    test: { path: "down" },
+    all: [0, /^INCOMPLETE: (\d+) of \1 requests failed/],
+    Locust: [1, /^FAILED: .*; (\d+) of \1 requests failed/],
+  },
+  "no request sent": {
+    test: { does: "idle" },
+    all: [0, /^PASSED: .*no request was sent/],
+    plan: REFUSED,
+    Artillery: REFUSED,
+  },
+  "code that always throws": {
+    test: { does: "throw" },
+    plan: null,
+    all: [0, /^INCOMPLETE: every iteration ended with an exception/],
+    Locust: [1, /^FAILED: .*every iteration ended with an exception/],
+  },
+  "a saturated generator": { test: { does: "busy", seconds: 5 }, all: [111, OVERLOADED], Locust: [0, OVERLOADED] },
+};
+const LOST = [111, /^INCOMPLETE: .*1 agent lost/];
+
+async function listening(onRequest) {
+  const server = createServer(onRequest);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { server: server.unref(), url: `http://127.0.0.1:${server.address().port}` };
+}
+
+async function check(column, { path = "up", does = "get", seconds = 2 }, [code, line], flags, meanwhile) {
+  let received = 0;
+  const { server, url } = await listening((_, response) => (received++, path === "hung" || response.end()));
+  if (path === "down") server.close();
+  const folder = temporaryFolder();
+  const write = (name, text) => (writeFileSync(join(folder, name), text), join(folder, name));
+  const args = COLUMNS[column]({ write, target: url, does, seconds });
+  if (flags.includes("--to") && args[0] === "run") args[0] = "publish";
+  const [{ code: actual, stdout, stderr }] = await Promise.all([
+    loadswarm(...args, ...flags),
+    meanwhile?.(() => received),
+  ]);
+  server.close().closeAllConnections();
+  const verdict = (stdout + stderr).match(/^(?:PASSED|FAILED|INCOMPLETE): .*/gm)?.at(-1) ?? stdout + stderr;
+  assert.match(verdict, line);
+  assert.equal(actual, code, verdict);
+  assert.equal(received > 0, path !== "down" && (does === "get" || does === "busy"), `${received} requests arrived`);
+}
+
+const optionsOf = (column) => ({ skip: column === "Locust" && LOCUST_2.skip });
+
+for (const [row, cells] of Object.entries(ROWS)) {
+  describe(row, { concurrency: 4 }, () => {
+    for (const column of Object.keys(COLUMNS).filter((each) => cells[each] !== null))
+      it(column, optionsOf(column), () => check(column, cells.test, cells[column] ?? cells.all, ["--workers", "1"]));
+  });
+}
+
+describe("an agent that is killed", () => {
+  const processes = new AgentProcesses();
+  const flags = ["--workers", "1", "--allow-scripts", ...(LOCUST_2.skip ? [] : ["--python", LOCUST_2.python])];
+  const start = (name, join) => processes.start({ env: { ...process.env, ...PRIVATE_FOLDERS }, name, join, flags });
+  let first;
+  before(async () => {
+    first = await start("first", []);
+    await start("second", [first.listen]);
+  });
+  after(() => processes.killAll());
+
+  for (const column of Object.keys(COLUMNS)) {
+    it(column, optionsOf(column), async () => {
+      const victim = await start(`victim-${column.toLowerCase()}`, [first.listen]);
+      await untilMembers(first.apiUrl, 3, 60_000);
+      await check(column, { seconds: 6 }, LOST, ["--to", first.apiUrl], async (received) => {
+        await until("the load arrives", () => received() > 30);
+        victim.kill();
+      });
+    });
+  }
+});
