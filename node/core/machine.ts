@@ -279,6 +279,10 @@ export class SwarmMachine {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.untrustedFrames++;
     }
+    // An agent that was paused may read the last frames of a leaver only after it has noticed that the link is closed.
+    // They may hold the only copy of the view without that leaver.
+    if (peer === undefined && frame.peerStatus?.lineage === this.#membership.agreement.lineage.id)
+      this.#membership.hear(frame, from, this.#nowMs);
     this.#assignments.take(frame, from, this.#nowMs);
     this.#phases.hear(frame, from, this.#nowMs);
     const hasHandover = this.#assignments.handovers.hear(frame, from, this.#nowMs);

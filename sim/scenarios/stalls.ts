@@ -89,6 +89,19 @@ export const STALLS: readonly Scenario[] = [
     guarantees: [takesOver("resume", SILENT_AT_WORST_MS)],
   },
   {
+    name: "leave-while-paused-long",
+    description:
+      "one of two agents leaves while the other is paused for 22-40 s, which is longer than the leaver waits",
+    minAgents: 2,
+    startCount: 2,
+    seconds: 62,
+    timeline: [
+      { atS: 4, fault: { kind: "pause", who: { count: 1 }, forS: [22, 40] } },
+      { atS: [4.01, 4.3], fault: { kind: "leave", who: { count: 1 } } },
+    ],
+    guarantees: [takesOver("resume", SILENT_AT_WORST_MS)],
+  },
+  {
     name: "machines-paused",
     description: "up to 20 % are paused together with their clocks for 0.6-6 s, as in a VM migration",
     minAgents: 3,

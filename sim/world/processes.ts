@@ -113,11 +113,13 @@ export class Processes {
     agent.isStalled = false;
     if (agent.wakeAtMs <= nowMs) this.#wake(agent);
     // A queued event may stall the agent again, in which case the remaining events return to its inbox.
-    // libp2p discards the frames that it has not delivered yet when it finds that their connection has closed.
-    const isDiscarded = ({ kind, subject, payload }: (typeof agent.inbox)[number]): boolean =>
+    // libp2p may report that a connection has closed before the frames that came on it have been decoded.
+    const isOvertaken = ({ kind, subject, payload }: (typeof agent.inbox)[number]): boolean =>
       wasFrozen && kind === KIND.frame && (subject as LinkEnd).from.state === "left" && payload !== CLOSE;
-    const waiting = agent.inbox.splice(0).filter((event) => !isDiscarded(event));
-    for (const { kind, subject, payload } of waiting) this.#dispatch(kind, subject, payload);
+    const waiting = agent.inbox.splice(0);
+    for (const event of waiting) if (!isOvertaken(event)) this.#dispatch(event.kind, event.subject, event.payload);
+    for (const { subject, payload } of waiting.filter(isOvertaken))
+      this.input(agent, { kind: "frame", from: (subject as LinkEnd).from.id, frame: payload as Frame });
   }
 
   #dispatch(kind: number, subject: unknown, payload: unknown): void {
