@@ -2,9 +2,8 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Stream } from "@libp2p/interface";
-import { type ByteStream, byteStream } from "@libp2p/utils";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
-import { READ_BUFFER_BYTES } from "./host.ts";
+import { Inbox } from "./inbox.ts";
 import { LARGE_FRAME_MS } from "./large-frames.ts";
 
 /** The reader processes buffered frames for at most this long before it yields to the event loop. */
@@ -26,63 +25,49 @@ export class MalformedStream extends Error {
 
 /** Reads frames forever. The promise never resolves; it rejects when the stream ends or the sink throws. */
 export async function readFrames(stream: Stream, sink: FrameSink): Promise<never> {
-  const incoming = byteStream(stream, { maxBufferSize: READ_BUFFER_BYTES });
-  let turnEndsMs = performance.now() + TURN_MS;
+  const inbox = new Inbox(stream);
+  let busyMs = 0;
   for (;;) {
-    const sizeBytes = await readLength(incoming);
+    let sizeBytes: number | null;
+    while ((sizeBytes = takeLength(inbox)) === null) await inbox.more();
     const waitMs = sink.waitMs(sizeBytes);
     const entering = sink.enter(sizeBytes);
-    if (entering === null) await deliver(stream, await incoming.read({ bytes: sizeBytes }), sink);
-    else await readLarge(stream, incoming, sizeBytes, entering, sink);
-    if (waitMs > 0 || performance.now() > turnEndsMs) {
-      await (waitMs > 0 ? sleep(waitMs) : nextTurn());
-      turnEndsMs = performance.now() + TURN_MS;
-    }
-    resume(stream);
-  }
-}
-
-/** Passes a frame to the sink. The stream is paused meanwhile, so that the sender can get only a little ahead. */
-async function deliver(stream: Stream, bytes: { subarray(): Uint8Array }, sink: FrameSink): Promise<void> {
-  pause(stream);
-  await sink.frame(bytes.subarray());
-}
-
-/**
- * Reads a large frame. Its bytes stay at the sender until memory is reserved, and must then arrive within a timeout.
- */
-async function readLarge(
-  stream: Stream,
-  incoming: ByteStream<Stream>,
-  sizeBytes: number,
-  entering: Promise<() => void>,
-  sink: FrameSink,
-): Promise<void> {
-  pause(stream);
-  const leave = await entering;
-  try {
-    resume(stream);
-    const signal = AbortSignal.timeout(LARGE_FRAME_MS);
-    const read = incoming.read({ bytes: sizeBytes, signal }).catch((cause: unknown) => {
-      throw signal.aborted
-        ? new MalformedStream(`a frame of ${sizeBytes} bytes did not arrive within ${LARGE_FRAME_MS} ms`)
-        : cause;
-    });
-    await deliver(stream, await read, sink);
-  } finally {
-    leave();
-  }
-}
-
-async function readLength(incoming: ByteStream<Stream>): Promise<number> {
-  const read: number[] = [];
-  for (;;) {
-    read.push((await incoming.read({ bytes: 1 })).get(0));
+    const leave = entering === null ? null : await whilePaused(stream, entering);
     try {
-      return decodeLength({ byteLength: read.length, get: (index) => read[index]! });
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
+      if (inbox.byteLength < sizeBytes) await untilArrived(inbox, sizeBytes, leave !== null);
+      // The stream is paused meanwhile, so that the sender can get only a little ahead.
+      pause(stream);
+      const sinceMs = performance.now();
+      await sink.frame(inbox.take(sizeBytes));
+      busyMs += performance.now() - sinceMs;
+    } finally {
+      leave?.();
     }
+    if (waitMs > 0 || busyMs > TURN_MS) {
+      await (waitMs > 0 ? sleep(waitMs) : nextTurn());
+      busyMs = 0;
+    }
+    resume(stream);
+  }
+}
+
+/** The bytes of a large frame stay at the sender until memory is reserved for them. */
+async function whilePaused<T>(stream: Stream, entering: Promise<T>): Promise<T> {
+  pause(stream);
+  const result = await entering;
+  resume(stream);
+  return result;
+}
+
+/** Waits for the rest of a frame. One that holds reserved memory must arrive within a timeout. */
+async function untilArrived(inbox: Inbox, sizeBytes: number, hasTimeout: boolean): Promise<void> {
+  const giveUp = (): void =>
+    inbox.fail(new MalformedStream(`a frame of ${sizeBytes} bytes did not arrive within ${LARGE_FRAME_MS} ms`));
+  const timer = hasTimeout ? setTimeout(giveUp, LARGE_FRAME_MS).unref() : undefined;
+  try {
+    while (inbox.byteLength < sizeBytes) await inbox.more();
+  } finally {
+    clearTimeout(timer);
   }
 }
 
@@ -108,16 +93,17 @@ function resume(stream: Stream): void {
 /** The maximum size of a length prefix. Four bytes encode up to 2^28, which exceeds MAX_FRAME_BYTES. */
 const LENGTH_BYTES = 4;
 
-/** Decodes a frame's length prefix (unsigned LEB128). Throws a RangeError if more bytes are needed. */
-export function decodeLength(data: { readonly byteLength: number; get(index: number): number }): number {
+/** Takes a frame's length prefix (unsigned LEB128). Returns null, and takes nothing, if more bytes are needed. */
+export function takeLength(data: Pick<Inbox, "byteLength" | "get" | "take">): number | null {
   let length = 0;
   for (let i = 0; i < data.byteLength; i++) {
     const byte = data.get(i);
     length += (byte & 127) * 2 ** (7 * i);
+    if (byte >= 128 && i + 1 >= LENGTH_BYTES) throw new MalformedStream("the length prefix of a frame is too long");
     if (byte >= 128) continue;
     if (length > MAX_FRAME_BYTES) throw new MalformedStream(`a frame of ${length} bytes exceeds the size limit`);
+    data.take(i + 1);
     return length;
   }
-  if (data.byteLength >= LENGTH_BYTES) throw new MalformedStream("the length prefix of a frame is too long");
-  throw new RangeError("the length prefix of a frame is incomplete");
+  return null;
 }

@@ -15,6 +15,8 @@ const PROTOCOL = "/loadswarm/frames/1";
  * brings the peer up to date.
  */
 const MAX_QUEUED_BYTES = 4 * MAX_FRAME_BYTES;
+/** The length prefix of a frame up to this size has at most two bytes. */
+const MAX_DIRECT_BYTES = 2 ** 14 - 1;
 const OPEN_TIMEOUT_MS = 5000;
 /** How long a stopping agent waits for its last frames to be read. A hung peer must not block the shutdown. */
 const FLUSH_TIMEOUT_MS = 2000;
@@ -112,6 +114,10 @@ export class Links {
       drop(link.connection, new Error("the peer reads frames too slowly"));
       return true;
     }
+    if (link.queuedBytes === 0 && bytes.length <= MAX_DIRECT_BYTES && !link.stream.writableNeedsDrain) {
+      this.#write(link.stream, bytes);
+      return true;
+    }
     link.queuedBytes += bytes.length;
     link.written = link.written
       .then(() => link.frames.write(bytes))
@@ -122,6 +128,19 @@ export class Links {
         link.queuedBytes -= bytes.length;
       });
     return true;
+  }
+
+  /** Writes a small frame at once and in one piece, which saves the promises of the queue and a copy in each layer. */
+  #write(stream: Stream, bytes: Uint8Array): void {
+    const prefix = bytes.length < 128 ? [bytes.length] : [(bytes.length & 127) | 128, bytes.length >> 7];
+    const framed = Buffer.allocUnsafe(prefix.length + bytes.length);
+    framed.set(prefix);
+    framed.set(bytes, prefix.length);
+    try {
+      stream.send(framed);
+    } catch {
+      this.droppedFrames++;
+    }
   }
 
   /** Aborts every connection to a peer immediately, discarding frames in flight. */

@@ -4,11 +4,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { streamPair } from "@libp2p/utils";
-import { decodeLength, MalformedStream, readFrames } from "../../node/mesh/frame-reader.ts";
+import { MalformedStream, readFrames, takeLength } from "../../node/mesh/frame-reader.ts";
 import { MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 import { Random } from "../support/random.ts";
 
-const bytes = (...values: number[]) => ({ byteLength: values.length, get: (index: number) => values[index]! });
+const bytes = (...values: number[]) => ({
+  byteLength: values.length,
+  get: (index: number) => values[index]!,
+  take() {},
+});
 
 describe("frames from a stream", () => {
   it("are read in order, and a large one only after it is admitted", async () => {
@@ -43,6 +47,29 @@ describe("frames from a stream", () => {
     ours.abort(new Error("done"));
     await assert.rejects(reading);
   });
+
+  it("arrive whole however their bytes are divided, also if the stream ends right after them", async () => {
+    const random = new Random(5);
+    const [theirs, ours] = await streamPair({ delay: 0 });
+    const sizes = Array.from({ length: 60 }, () => random.pick([0, 1, 127, 128, 3000]));
+    const frames = sizes.map((size) => Array.from({ length: size }, () => random.integer(0, 255)));
+    const all = frames.flatMap((frame) => {
+      const { length } = frame;
+      return [...(length < 128 ? [length] : [(length & 127) | 128, length >> 7]), ...frame];
+    });
+    const read: number[][] = [];
+    const reading = readFrames(ours, {
+      enter: () => null,
+      waitMs: () => 0,
+      frame: async (one) => void read.push([...one]),
+    });
+    while (all.length > 0) {
+      theirs.send(Uint8Array.from(all.splice(0, random.pick([1, 2, 100, 2000]))));
+      await nextTurn();
+    }
+    await Promise.all([theirs.close(), assert.rejects(reading, /ended/)]);
+    assert.deepEqual(read, frames);
+  });
 });
 
 describe("the length of a frame", () => {
@@ -52,22 +79,22 @@ describe("the length of a frame", () => {
     [bytes(0x80, 0x01), 128],
     [bytes(0xff, 0xff, 0xff, 0x03), 2 ** 23 - 1],
   ] as const) {
-    it(`of ${data.byteLength} bytes is ${length}`, () => assert.equal(decodeLength(data), length));
+    it(`of ${data.byteLength} bytes is ${length}`, () => assert.equal(takeLength(data), length));
   }
 
-  it("throws a RangeError while it is incomplete", () => {
+  it("is null while it is incomplete", () => {
     for (const data of [bytes(), bytes(0x80), bytes(0xff, 0xff, 0xff)]) {
-      assert.throws(() => decodeLength(data), RangeError);
+      assert.equal(takeLength(data), null);
     }
   });
 
   it("that does not end within four bytes is rejected immediately", () => {
-    assert.throws(() => decodeLength(bytes(0x80, 0x80, 0x80, 0x80)), MalformedStream);
+    assert.throws(() => takeLength(bytes(0x80, 0x80, 0x80, 0x80)), MalformedStream);
   });
 
   it("above the maximum is rejected before the frame is read", () => {
-    assert.equal(decodeLength(bytes(0x80, 0x80, 0x80, 0x04)), MAX_FRAME_BYTES);
-    assert.throws(() => decodeLength(bytes(0x81, 0x80, 0x80, 0x04)), MalformedStream);
+    assert.equal(takeLength(bytes(0x80, 0x80, 0x80, 0x04)), MAX_FRAME_BYTES);
+    assert.throws(() => takeLength(bytes(0x81, 0x80, 0x80, 0x04)), MalformedStream);
   });
 
   it("is valid, incomplete or rejected for any bytes", () => {
@@ -77,12 +104,14 @@ describe("the length of a frame", () => {
       const byte = (): number => random.pick([random.integer(0, 255), 0x80, 0xff]);
       const data = Array.from({ length: random.integer(0, 6) }, byte);
       try {
-        const length = decodeLength(bytes(...data));
-        assert.ok(Number.isInteger(length) && length >= 0 && length <= MAX_FRAME_BYTES, `${length} of ${data.join()}`);
-        seen.length++;
+        const length = takeLength(bytes(...data));
+        assert.ok(
+          length === null || (Number.isInteger(length) && length >= 0 && length <= MAX_FRAME_BYTES),
+          `${length} of ${data.join()}`,
+        );
+        seen[length === null ? "incomplete" : "length"]++;
       } catch (error) {
         if (error instanceof MalformedStream) seen.refused++;
-        else if (error instanceof RangeError) seen.incomplete++;
         else throw error;
       }
     }
