@@ -1,7 +1,7 @@
 // Replicates this agent's reports to linked neighbours, which respond for it if it crashes. A replica that has missed a
 // report requests it again.
 
-import type { Report } from "../frame.ts";
+import type { Frame, Report } from "../frame.ts";
 import { MAX_ACTIVE_RUNS, MAX_HANDOVER_BYTES, MAX_REPLICATED_BYTES_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
@@ -17,6 +17,12 @@ interface Budget {
   bytes: number;
   readonly atMs: number;
 }
+
+/**
+ * A report goes to this many of the replicas, which take turns. Decoding reports is much of an agent's work in a run.
+ * With one, an agent that crashes together with any one neighbour could lose another second of its results.
+ */
+const REPLICAS_PER_REPORT = 2;
 
 /** The id of a query that only requests reports. No pending query waits for the end of its response. */
 const NO_QUERY = 0;
@@ -55,7 +61,7 @@ export class Replication {
   }
 
   /**
-   * Sends this agent's newest report on a run to as many replicas as the budget allows, beginning with the one that is
+   * Sends this agent's newest report on a run to a few replicas, as far as the budget allows, beginning with the one that is
    * furthest behind. A gather takes the newest replica, so taking turns loses less than updating all of them rarely. A
    * final report is never delayed.
    */
@@ -66,13 +72,20 @@ export class Replication {
     const budget = this.#budgetAt(run, atMs);
     const sinceOf = (peer: MemberId): number => this.#replicated.get(peer)?.get(run) ?? 0;
     const replicas = this.#replicas();
-    const deltas = new Map<MemberId, Report>();
+    const deltas = new Map<MemberId, Frame>();
+    // Replicas that are equally far behind get the same frame, which is then encoded only once.
+    let shared: { readonly since: number; readonly frame: Frame; readonly sizeBytes: number } | undefined;
     for (const peer of replicas.toSorted((a, b) => sinceOf(a) - sinceOf(b))) {
       if (budget.bytes <= 0 && !done) break;
-      const delta = this.#reports.changesAfter(run, this.#self, sinceOf(peer));
-      if (delta === null) continue;
-      budget.bytes -= reportBytes(delta.snapshot);
-      deltas.set(peer, delta);
+      const since = sinceOf(peer);
+      if (deltas.size >= REPLICAS_PER_REPORT && since > 0 && !done) break;
+      if (shared?.since !== since) {
+        const delta = this.#reports.changesAfter(run, this.#self, since);
+        if (delta === null) continue;
+        shared = { since, frame: { reports: [delta] }, sizeBytes: reportBytes(delta.snapshot) };
+      }
+      budget.bytes -= shared.sizeBytes;
+      deltas.set(peer, shared.frame);
     }
     // The frames go out in the replicas' own order, so that the budget changes nothing while it suffices.
     for (const peer of replicas) {
@@ -80,7 +93,7 @@ export class Replication {
       if (delta === undefined) continue;
       this.#replicated.set(peer, (this.#replicated.get(peer) ?? new Map<RunId, number>()).set(run, sequence));
       this.#sentWithoutShare ||= !this.#hasShare();
-      this.#transfers.send(peer, { reports: [delta] });
+      this.#transfers.send(peer, delta);
     }
   }
 

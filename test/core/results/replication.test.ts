@@ -108,13 +108,19 @@ it("after a change of lineage, a former member may still update its own report, 
 describe("an agent's own report", () => {
   const replicas = firstInHashOrder("a", IDS.slice(1), REPLICAS);
 
-  it("is sent to a few neighbours, each of which gets only what is new to it", () => {
+  it("is sent to a few neighbours in turns, each of which gets only what is new to it", () => {
     const one = agent();
-    reportUpTo(one, 2);
+    reportUpTo(one, 3);
     assert.deepEqual(one.sent().flatMap(describeReports), [
       ...replicas.map((to) => `${to} a 0-1`),
-      ...replicas.map((to) => `${to} a 1-2`),
+      ...replicas.slice(0, 2).map((to) => `${to} a 1-2`),
+      ...replicas.slice(2).map((to) => `${to} a 1-3`),
     ]);
+    one.replication.replicate("r");
+    assert.deepEqual(
+      one.sent().flatMap(describeReports),
+      replicas.slice(0, 2).map((to) => `${to} a 2-3`),
+    );
     one.replication.replicate("r");
     assert.deepEqual(one.sent(), [], "nothing is new");
   });
@@ -144,7 +150,7 @@ describe("an agent's own report", () => {
     one.out.links.delete(replicas[0]!);
     one.replication.linkDown(replicas[0]!);
     const next = firstInHashOrder("a", [...one.out.links], REPLICAS).at(-1);
-    assert.deepEqual(one.sent().flatMap(describeReports), [`${next} a 0-3`]);
+    assert.deepEqual(one.sent().flatMap(describeReports), [`${replicas[1]} a 2-3`, `${next} a 0-3`]);
   });
 
   it("is sent later, exactly once, if there were no links when it was made", () => {
@@ -167,7 +173,7 @@ describe("an agent's own report", () => {
     one.members.replace(member("a", { fromMs: Infinity }));
     reportUpTo(one, 3);
     one.replication.replicateMissing();
-    assert.equal(one.sent().length, 3 * REPLICAS);
+    assert.equal(one.sent().length, REPLICAS + 2 + 2);
     one.members.replace(member("a"));
     one.replication.replicateMissing();
     assert.deepEqual(
