@@ -13,6 +13,8 @@ export function boundHeap(): void {
   // when it has grown by 30 % instead of 100 %.
   setFlagsFromString("--semi-space-growth-factor=1");
   setFlagsFromString("--heap-growing-percent=30");
+  // So little survives in a young generation that waking four helper threads costs more than copying it.
+  setFlagsFromString("--no-parallel-scavenge");
   // Load threads start with the 16 MiB semi-spaces that they would reach anyway, because they depend on rare
   // collections.
   setFlagsFromString("--min-semi-space-size=16");
