@@ -4,7 +4,12 @@ image:
   repository: loadswarm
   # An empty tag means the chart's own version.
   tag: ""
+  # This pins the image, as sha256:HEX.
+  digest: ""
   pullPolicy: IfNotPresent
+
+# These Secrets log in to the registry, as in [{ name: registry-login }].
+imagePullSecrets: []
 
 agents:
   # The mode "daemonset" runs one agent on each selected node, beside the Deployment loadswarm-extra, which you scale by
@@ -76,6 +81,7 @@ locust:
   enabled: false
   # This replaces image.repository. It is the Dockerfile's target "locust", or an image that adds your packages to it.
   repository: loadswarm-locust
+  digest: ""
   python: /opt/locust/bin/python
 
 # With this, agents run the k6 scripts that operators have signed.
@@ -109,9 +115,31 @@ api:
 # This is the domain of the cluster's DNS names.
 clusterDomain: cluster.local
 
+# Every object gets these, and the agents' pods get the labels too.
+commonLabels: {}
+commonAnnotations: {}
+
 # Every agent's pod gets these. For example, the label sidecar.istio.io/inject: "false" keeps Istio's sidecar out.
 podLabels: {}
 podAnnotations: {}
+
+# These are added to every agent's pod, in Kubernetes' own form. A change within a Secret restarts no pod.
+affinity: {}
+env: []
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+networkPolicy:
+  enabled: true
+  # These egress rules replace the one that allows all but link-local addresses. Agents still reach each other and DNS.
+  egress: []
+  # These ingress rules are added, for example for agents in another namespace.
+  extraIngress: []
+  # Only these peers may reach the API that api.enabled opens. If the list is empty, all may.
+  apiFrom: []
+  # This opens the link-local endpoint from which EKS Pod Identity serves credentials.
+  eksPodIdentity: false
 
 serviceAccount:
   annotations: {}
@@ -124,6 +152,8 @@ podMonitor: false
 
 # With this, agents are scheduled before ordinary pods and are not evicted for them.
 priorityClass: false
+# In place of that, this names a PriorityClass that exists.
+priorityClassName: ""
 
 # The demo target counts hits in its own Redis, or in the one given here.
 demo:

@@ -1,21 +1,53 @@
-{{/* files/ links to the Kustomize folders, so the chart reads the same objects and applies its values to them. */}}
+{{/* manifests.json has the objects of the Kustomize folders, and the chart applies its values to them. */}}
 
-{{/* Renders the object of one file in the release's namespace. It takes {root, file}. */}}
+{{/* Renders one object of a file as it is written, the first by default. It takes {root, file} and optionally {index}. */}}
+{{- define "loadswarm.source" -}}
+{{- $objects := get (.root.Files.Get "manifests.json" | fromJson) .file | required (printf "manifests.json lacks %s" .file) -}}
+{{- index $objects (.index | default 0) | toYaml -}}
+{{- end -}}
+
+{{/* Adds labels to an object's metadata. It takes {metadata, labels, value}, where value names them in an error. */}}
+{{- define "loadswarm.label" -}}
+{{- range $name, $text := .labels -}}
+{{- if hasKey ($.metadata.labels | default dict) $name }}{{ fail (printf "%s cannot set %s, because the chart sets that label itself" $.value $name) }}{{ end -}}
+{{- $_ := set $.metadata "labels" (set ($.metadata.labels | default dict) $name $text) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Adds annotations to an object's metadata. It takes {metadata, annotations}. */}}
+{{- define "loadswarm.annotate" -}}
+{{- with .annotations }}{{ $_ := set $.metadata "annotations" (mergeOverwrite ($.metadata.annotations | default dict) .) }}{{ end -}}
+{{- end -}}
+
+{{/* Adds the common labels and annotations to an object's metadata. It takes {root, metadata}. */}}
+{{- define "loadswarm.common" -}}
+{{- include "loadswarm.label" (dict "metadata" .metadata "labels" .root.Values.commonLabels "value" "commonLabels") -}}
+{{- include "loadswarm.annotate" (dict "metadata" .metadata "annotations" .root.Values.commonAnnotations) -}}
+{{- end -}}
+
+{{/* Renders an object as a part of the release. It takes the same as loadswarm.source. */}}
 {{- define "loadswarm.read" -}}
-{{- $object := required (printf "%s is empty" .file) (.root.Files.Get (printf "files/%s" .file)) | fromYaml -}}
-{{- $_ := set $object.metadata "namespace" .root.Release.Namespace -}}
+{{- $object := include "loadswarm.source" . | fromYaml -}}
+{{- if ne $object.kind "PriorityClass" }}{{ $_ := set $object.metadata "namespace" .root.Release.Namespace }}{{ end -}}
+{{- include "loadswarm.common" (dict "root" .root "metadata" $object.metadata) -}}
 {{- toYaml $object -}}
 {{- end -}}
 
 {{- define "loadswarm.image" -}}
-{{- $repository := .Values.image.repository -}}
-{{- if (.Values.locust).enabled }}{{ $repository = .Values.locust.repository }}{{ end -}}
-{{- printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) -}}
+{{- $image := ternary .Values.locust .Values.image ((.Values.locust).enabled | default false) -}}
+{{- if and .Values.image.digest (not $image.digest) }}{{ fail "image.digest is not that of the image with Python, so set locust.digest" }}{{ end -}}
+{{- printf "%s:%s" $image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
+{{- with $image.digest }}@{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* Renders nothing if policies are turned off. An upgrade with --reuse-values may lack the value. */}}
+{{- define "loadswarm.hasPolicy" -}}
+{{- if ne (toString (.Values.networkPolicy).enabled) "false" }}true{{ end -}}
 {{- end -}}
 
 {{/* Adds what a component's pod.yaml has to a pod, with another name for its Secret. It takes {root, spec, component, secret}. */}}
 {{- define "loadswarm.patch" -}}
-{{- $patch := (.root.Files.Get (printf "files/components/%s/pod.yaml" .component) | fromYaml).spec.template.spec -}}
+{{- $patch := (include "loadswarm.source" (dict "root" .root "file" (printf "components/%s/pod.yaml" .component)) | fromYaml).spec.template.spec -}}
 {{- $_ := set (index $patch.volumes 0).secret "secretName" .secret -}}
 {{- $_ := set .spec "volumes" (concat .spec.volumes $patch.volumes) -}}
 {{- $agent := index .spec.containers 0 -}}
@@ -31,7 +63,7 @@
 {{/* Renders a DaemonSet or Deployment of agents. It takes {root, file} and optionally {replicas}. */}}
 {{- define "loadswarm.agents" -}}
 {{- $values := .root.Values -}}
-{{- $pod := .root.Files.Get "files/components/pod/pod.yaml" | fromYaml -}}
+{{- $pod := include "loadswarm.source" (dict "root" .root "file" "components/pod/pod.yaml") | fromYaml -}}
 {{- $object := mergeOverwrite (include "loadswarm.read" . | fromYaml) (dict "spec" $pod.spec) -}}
 {{- $spec := $object.spec.template.spec -}}
 {{- $agent := index $spec.containers 0 -}}
@@ -58,20 +90,25 @@
 {{- include "loadswarm.patch" (dict "root" .root "spec" $spec "component" "api" "secret" $values.api.tokenSecret) -}}
 {{- end -}}
 {{- $metadata := $object.spec.template.metadata -}}
-{{- range $name, $value := $values.podLabels -}}
-{{- if hasKey $metadata.labels $name }}{{ fail (printf "podLabels cannot set %s, because the chart selects pods by its own labels" $name) }}{{ end -}}
-{{- $_ := set $metadata.labels $name $value -}}
+{{- include "loadswarm.label" (dict "metadata" $metadata "labels" (merge (dict) ($values.podLabels | default dict) ($values.commonLabels | default dict)) "value" "podLabels") -}}
+{{- include "loadswarm.annotate" (dict "metadata" $metadata "annotations" $values.podAnnotations) -}}
+{{- /* Agents read their options and their plan only when they start, so a change of those must replace the pods. */ -}}
+{{- $_ := set $metadata.annotations "loadswarm.io/checksum" (print (include "loadswarm.options" .root) (include "loadswarm.plan" .root) | sha256sum) -}}
+{{- range $new := $values.env -}}
+{{- range $agent.env }}{{ if eq .name $new.name }}{{ fail (printf "env cannot set %s, because every pod sets it itself" .name) }}{{ end }}{{ end -}}
 {{- end -}}
-{{- with $values.podAnnotations -}}
-{{- $_ := set $metadata "annotations" (mergeOverwrite ($metadata.annotations | default dict) .) -}}
-{{- end -}}
+{{- with $values.env }}{{ $_ := set $agent "env" (concat $agent.env .) }}{{ end -}}
+{{- with $values.envFrom }}{{ $_ := set $agent "envFrom" (concat $agent.envFrom .) }}{{ end -}}
+{{- with $values.extraVolumeMounts }}{{ $_ := set $agent "volumeMounts" (concat $agent.volumeMounts .) }}{{ end -}}
+{{- with $values.extraVolumes }}{{ $_ := set $spec "volumes" (concat $spec.volumes .) }}{{ end -}}
+{{- with $values.imagePullSecrets }}{{ $_ := set $spec "imagePullSecrets" . }}{{ end -}}
+{{- with $values.affinity }}{{ $_ := set $spec "affinity" . }}{{ end -}}
 {{- $_ := set $spec "tolerations" $values.agents.tolerations -}}
 {{- with $values.agents.nodeSelector -}}
 {{- $_ := set $spec "nodeSelector" . -}}
 {{- end -}}
-{{- if $values.priorityClass -}}
-{{- $_ := set $spec "priorityClassName" "loadswarm" -}}
-{{- end -}}
+{{- if and $values.priorityClass $values.priorityClassName }}{{ fail "set either priorityClass or priorityClassName" }}{{ end -}}
+{{- with ternary "loadswarm" $values.priorityClassName $values.priorityClass }}{{ $_ := set $spec "priorityClassName" . }}{{ end -}}
 {{- if hasKey . "replicas" -}}
 {{- $_ := set $object.spec "replicas" .replicas -}}
 {{- end -}}

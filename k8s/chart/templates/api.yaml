@@ -12,8 +12,6 @@
 {{- $service := include "loadswarm.read" (dict "root" . "file" "components/api/service.yaml") | fromYaml }}
 {{- $_ := set $service.spec "type" $api.serviceType }}
 {{ toYaml $service }}
----
-{{ include "loadswarm.read" (dict "root" . "file" "components/api/network-policy.yaml") }}
 {{- end }}
 {{- if $api.ingress.enabled }}
 {{- $ingress := include "loadswarm.read" (dict "root" . "file" "components/ingress/ingress.yaml") | fromYaml }}

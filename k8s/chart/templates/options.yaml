@@ -1,19 +1,10 @@
-{{- if and .Values.plan .Values.script.source }}{{ fail "set either plan or script.source, because agents publish one of them" }}{{ end }}
-{{- if or .Values.plan .Values.script.source }}
+{{- with include "loadswarm.plan" . }}
+{{- $metadata := dict "name" "loadswarm-plan" "namespace" $.Release.Namespace }}
+{{- include "loadswarm.common" (dict "root" $ "metadata" $metadata) }}
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: loadswarm-plan
-  namespace: {{ .Release.Namespace }}
-data:
-  {{- if .Values.plan }}
-  plan.yaml: {{ .Values.plan | quote }}
-  {{- else }}
-  {{ .Values.script.name | quote }}: {{ .Values.script.source | quote }}
-  {{- end }}
-  {{- range $name, $text := .Values.files }}
-  {{ $name | quote }}: {{ $text | quote }}
-  {{- end }}
+metadata: {{ toJson $metadata }}
+data: {{- . | nindent 2 }}
 {{- end }}
 {{- if .Values.podMonitor }}
 ---
@@ -25,5 +16,5 @@ data:
 {{- end }}
 {{- if .Values.priorityClass }}
 ---
-{{ .Files.Get "files/components/priority/priority-class.yaml" }}
+{{ include "loadswarm.read" (dict "root" . "file" "components/priority/priority-class.yaml") }}
 {{- end }}

@@ -1,0 +1,44 @@
+{{/* Renders the data of the ConfigMap loadswarm. */}}
+{{- define "loadswarm.options" -}}
+{{- $data := (include "loadswarm.source" (dict "root" . "file" "base/config.yaml") | fromYaml).data }}
+{{- $_ := set $data "LOADSWARM_ALLOW_TARGET" (join "," .Values.allowTargets) }}
+{{- with .Values.operators }}{{ $_ := set $data "LOADSWARM_OPERATORS" (join "," .) }}{{ end }}
+{{- $_ := set $data "LOADSWARM_LOG_LEVEL" .Values.logLevel }}
+{{- with .Values.remoteWrite.url }}{{ $_ := set $data "LOADSWARM_REMOTE_WRITE_URL" . }}{{ end }}
+{{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}
+{{- if .Values.plan }}{{ $_ := set $data "LOADSWARM_PUBLISH" "/etc/loadswarm/plan/plan.yaml" }}{{ end }}
+{{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
+{{- if (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_PYTHON" .Values.locust.python }}{{ end }}
+{{- if .Values.script.source }}
+{{- $_ := set $data "LOADSWARM_PUBLISH" (printf "/etc/loadswarm/plan/%s" .Values.script.name) }}
+{{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}
+{{- $lines := list }}
+{{- range $name, $value := .Values.script.env }}{{ $lines = append $lines (printf "%s=%s" $name $value) }}{{ end }}
+{{- with $lines }}{{ $_ := set $data "LOADSWARM_ENV" (join "\n" .) }}{{ end }}
+{{- end }}
+{{- if has .Values.runSecrets (list .Values.secrets .Values.swarmKey.secret .Values.api.tokenSecret) }}
+{{- fail "runSecrets needs a Secret of its own, or plans could read the agents' credentials" }}
+{{- end }}
+{{- if .Values.runSecrets }}{{ $_ := set $data "LOADSWARM_SECRETS_DIR" "/etc/loadswarm/run-secrets" }}{{ end }}
+{{- if .Values.api.enabled }}
+{{- $_ := set $data "LOADSWARM_API_TOKEN_FILE" "/etc/loadswarm/api-tokens/tokens" }}
+{{- with .Values.api.hosts }}{{ $_ := set $data "LOADSWARM_API_HOST" (join "," .) }}{{ end }}
+{{- end }}
+{{- $_ := mergeOverwrite $data .Values.options }}
+{{- toYaml $data -}}
+{{- end -}}
+
+{{/* Renders the data of the ConfigMap loadswarm-plan, or nothing if the agents publish no test themselves. */}}
+{{- define "loadswarm.plan" -}}
+{{- if and .Values.plan .Values.script.source }}{{ fail "set either plan or script.source, because agents publish one of them" }}{{ end }}
+{{- if .Values.plan }}
+plan.yaml: {{ .Values.plan | quote }}
+{{- else if .Values.script.source }}
+{{ .Values.script.name | quote }}: {{ .Values.script.source | quote }}
+{{- end }}
+{{- if or .Values.plan .Values.script.source }}
+{{- range $name, $text := .Values.files }}
+{{ $name | quote }}: {{ $text | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}
