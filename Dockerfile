@@ -11,8 +11,10 @@ FROM node:${NODE} AS build
 RUN apt-get update && apt-get install -y --no-install-recommends binutils && rm -rf /var/lib/apt/lists/*
 RUN strip -s -o /node "$(command -v node)"
 WORKDIR /src
-COPY package.json package-lock.json .npmrc ./
-RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY package*.json ./
+# A clone has a lock file. npm leaves that out of the package, whose own dependencies have exact versions.
+RUN npm "$([ -e package-lock.json ] && echo ci || echo install)" --omit=dev --ignore-scripts --no-audit --no-fund \
+  --omit-lockfile-registry-resolved
 COPY . .
 RUN node k8s/image/assemble.ts /app
 

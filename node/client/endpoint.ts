@@ -1,5 +1,7 @@
 // Describes how a client reaches one agent, and where it finds agents that have no address of their own.
 
+import type { KeyObject } from "node:crypto";
+
 export interface Endpoint {
   /** Messages call the agent by this name. */
   readonly name: string;
@@ -21,6 +23,8 @@ export interface Directory {
   list(): Promise<readonly string[]>;
   /** Returns the same route until that is closed. */
   open(name: string): Promise<Endpoint>;
+  /** Returns the key that signs plans for this swarm, if the user may have it. */
+  operatorKey?(): Promise<KeyObject | null>;
 }
 
 export const endpointAt = (origin: string, token: string | null): Endpoint => ({ name: origin, origin, token });

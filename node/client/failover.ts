@@ -1,5 +1,6 @@
 // Implements an API client that learns the addresses of the other agents and fails over to one if its agent dies.
 
+import type { KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
@@ -101,6 +102,11 @@ export class FailoverClient {
     if ("error" in outcome) throw outcome.error;
     await this.#refreshAgents();
     return outcome.response;
+  }
+
+  /** Returns the operator's key if the agents' directory has one. The directory is known after the first request. */
+  async operatorKey(): Promise<KeyObject | null> {
+    return (await (await this.#directory)?.operatorKey?.()) ?? null;
   }
 
   /** Tries each known agent once and returns the first response, or else the error that explains most. */

@@ -175,7 +175,8 @@ function payloadOf({ swarm, planHash, keyHash, notAfterMs }: Permission): Buffer
   return Buffer.from(JSON.stringify(["loadswarm run 1", swarm, planHash, keyHash, notAfterMs]));
 }
 
-function operatorOf(key: KeyObject): string {
+/** Returns the public key of a private one, in the form that `--operators` takes. */
+export function operatorOf(key: KeyObject): string {
   return `ed25519:${createPublicKey(key).export({ format: "jwk" }).x}`;
 }
 

@@ -42,7 +42,7 @@ const LAYERS: Record<string, string[]> = {
     "cli.ts",
     "tool-command",
     "commands",
-    "breakpoint",
+    "breakpoint cluster",
     "capacity debug local source",
     "hooks.ts",
     "invocation.ts",

@@ -2,10 +2,11 @@
 // effect.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { newOperator } from "../../node/wire/permit.ts";
+import { runCli } from "../cli/fake-io.ts";
 import { VERSION } from "../docs/version.ts";
 import {
   type Fields,
@@ -17,6 +18,7 @@ import {
   kustomizeMissing,
   type Manifest,
   nameOf,
+  objectsOf,
   podsOf,
   templated,
   withComponents,
@@ -29,8 +31,12 @@ const OPERATOR = newOperator().operator;
 /** The chart has no Namespace, because Helm stores its own records there and needs it to exist already. */
 const isInRelease = (object: Manifest): boolean => object.kind !== "Namespace";
 
+const CHECKSUM = "loadswarm.io/checksum";
+
+/** Leaves out the checksum, which Kustomize cannot compute. */
 function byName(objects: readonly Manifest[]): Fields {
-  return Object.fromEntries(objects.map((object) => [nameOf(object), object]));
+  const text = JSON.stringify(Object.fromEntries(objects.map((object) => [nameOf(object), object])));
+  return JSON.parse(text, (key, value) => (key === CHECKSUM ? undefined : value));
 }
 
 const agentOf = (objects: readonly Manifest[]): Fields => podsOf(objects)[0]!.spec["containers"][0];
@@ -70,6 +76,36 @@ describe("the Helm chart", { skip }, () => {
       sorted(withComponents(["script", "secrets", "api", "ingress"]).filter(isInRelease)),
     );
   });
+
+  for (const mode of ["deployment", "daemonset"]) {
+    it(`renders what \`loadswarm up\` makes for a ${mode}, given the same settings`, async () => {
+      const flags = "--image r.test/l:9 --cpu 4 --memory 3GiB --allow-target a.test --pull-secret p --locust --dry-run";
+      const { out } = await runCli([
+        "up",
+        "k8s://loadswarm",
+        ...flags.split(" "),
+        `--daemonset=${mode === "daemonset"}`,
+      ]);
+      const made = objectsOf(out).filter(isInRelease);
+      assert.deepEqual(made.flatMap(errorsOf), []);
+      const { LOADSWARM_OPERATORS, LOADSWARM_TOKEN_FILE } = configOf(made);
+      const managed = { "app.kubernetes.io/managed-by": "loadswarm" };
+      const expected = templated({
+        "agents.mode": mode,
+        "image.tag": "9",
+        locust: { enabled: true, repository: "r.test/l" },
+        resources: { cpu: 4, memory: "3Gi" },
+        allowTargets: ["a.test"],
+        imagePullSecrets: [{ name: "p" }],
+        api: { enabled: true, hosts: ["loadswarm-api"] },
+        "networkPolicy.apiFrom": find(made, "NetworkPolicy/loadswarm-api")["spec"].ingress[0].from,
+        options: { LOADSWARM_OPERATORS, LOADSWARM_TOKEN_FILE },
+        commonLabels: managed,
+      });
+      delete find(made, "ConfigMap/loadswarm").metadata["annotations"];
+      assert.deepEqual(byName(made), byName(expected));
+    });
+  }
 
   it("adds labels and annotations without changing a selector, and renders Google's PodMonitoring", () => {
     const [labels, annotations] = [{ "sidecar.istio.io/inject": "false" }, { a: "b" }];
@@ -138,7 +174,88 @@ describe("the Helm chart", { skip }, () => {
     assert.equal(configOf(templated({ allowScripts: true }))["LOADSWARM_ALLOW_SCRIPTS"], "true");
   });
 
+  it("has no symbolic link, which an archive would lose", () => {
+    const entries = readdirSync(K8S, { recursive: true, withFileTypes: true });
+    assert.deepEqual(
+      entries.filter((entry) => entry.isSymbolicLink()),
+      [],
+    );
+  });
+
+  it("replaces the pods when an option, the plan, the script or a file changes, and not for another size", () => {
+    const checksumOf = (values: Fields) => podsOf(templated(values))[0]!.metadata["annotations"][CHECKSUM];
+    const changes = [{ allowScripts: true }, { plan: "a" }, { plan: "a", files: { f: "b" } }, { "script.source": "a" }];
+    const checksums = [{}, ...changes, { "script.source": "b" }].map(checksumOf);
+    assert.equal(new Set(checksums).size, checksums.length);
+    assert.equal(checksumOf({ "agents.extraReplicas": 9 }), checksums[0]);
+  });
+
+  it("takes the settings of a platform team", () => {
+    const digest = `sha256:${"a".repeat(64)}`;
+    const match = { matchExpressions: [{ key: "arch", operator: "Exists" }] };
+    const pod = {
+      imagePullSecrets: [{ name: "login" }],
+      affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [match] } } },
+      priorityClassName: "batch",
+    };
+    const added = {
+      env: [{ name: "AWS_REGION", value: "eu-west-1" }],
+      envFrom: [{ secretRef: { name: "aws" } }],
+      extraVolumes: [{ name: "ca", configMap: { name: "ca" } }],
+      extraVolumeMounts: [{ name: "ca", mountPath: "/ca" }],
+    };
+    const [labels, annotations] = [{ team: "qa" }, { owner: "qa" }];
+    const common = { commonLabels: labels, commonAnnotations: annotations, plan: "a", priorityClassName: "batch" };
+    const all = templated({ ...pod, ...added, ...common, "image.digest": digest, "demo.enabled": true });
+    assert.deepEqual(all.flatMap(errorsOf), []);
+    for (const { metadata } of all) assert.partialDeepStrictEqual(metadata, { labels, annotations });
+    for (const name of ["DaemonSet/loadswarm", "Deployment/loadswarm-extra"]) {
+      const { metadata, spec } = find(all, name)["spec"].template;
+      assert.partialDeepStrictEqual({ metadata, spec }, { metadata: { labels }, spec: pod });
+      const { image, env, envFrom, volumeMounts } = spec.containers[0];
+      assert.equal(image, `loadswarm:${VERSION}@${digest}`);
+      assert.deepEqual(
+        [env, envFrom, spec.volumes, volumeMounts].map((list) => list.slice(-1)),
+        Object.values(added),
+      );
+    }
+  });
+
+  it("narrows the network policy, opens it for EKS Pod Identity, or leaves it out", () => {
+    const api = { enabled: true, hosts: ["a.test"] };
+    const policiesOf = (networkPolicy: Fields) =>
+      templated({ api, networkPolicy }).filter(({ kind }) => kind === "NetworkPolicy");
+    const peers = [{ ipBlock: { cidr: "10.20.0.0/16" } }];
+    const usual = find(policiesOf({}), "NetworkPolicy/loadswarm")["spec"];
+    const all = policiesOf({
+      egress: [{ to: peers }],
+      extraIngress: [{ from: peers }],
+      apiFrom: peers,
+      eksPodIdentity: true,
+    });
+    const { egress, ingress } = find(all, "NetworkPolicy/loadswarm")["spec"];
+    assert.deepEqual(egress, [...usual.egress.slice(0, -1), { to: peers }]);
+    assert.deepEqual(ingress, [...usual.ingress, { from: peers }]);
+    assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress[0].from, peers);
+    const name = "NetworkPolicy/loadswarm-eks-pod-identity";
+    assert.deepEqual(find(all, name), find(withComponents(["eks-pod-identity"]), name));
+    assert.equal(policiesOf({}).length, 2);
+    assert.deepEqual(policiesOf({ enabled: false, eksPodIdentity: true }), []);
+  });
+
+  it("renders the same without the values that the last release lacks, as in an upgrade with --reuse-values", () => {
+    const added = `image.digest locust.digest imagePullSecrets commonLabels commonAnnotations affinity env envFrom
+      extraVolumes extraVolumeMounts networkPolicy priorityClassName`.split(/\s+/);
+    assert.deepEqual(templated(Object.fromEntries(added.map((name) => [name, null]))), templated());
+  });
+
   it("refuses values that do not go together", () => {
+    assert.throws(() => templated({ env: [{ name: "LOADSWARM_API", value: "" }] }), /env cannot set LOADSWARM_API/);
+    assert.throws(() => templated({ priorityClass: true, priorityClassName: "a" }), /either priorityClass or/);
+    assert.throws(
+      () => templated({ "locust.enabled": true, "image.digest": `sha256:${"a".repeat(64)}` }),
+      /locust.digest/,
+    );
     assert.throws(() => templated({ "api.enabled": true }), /tokens need TLS/);
     assert.throws(() => templated({ "api.ingress.enabled": true }), /needs api.enabled/);
     assert.throws(

@@ -272,7 +272,7 @@ function checkOperators(operators: readonly string[]): readonly string[] {
 }
 
 /** Rejects an allow-list entry that can never match, so that the mistake shows at startup and not as a blocked run. */
-function checkAllowEntry(entry: string): void {
+export function checkAllowEntry(entry: string): void {
   const problem = allowEntryError(entry);
   if (problem === null) return;
   throw new LoadswarmError(

@@ -16,6 +16,7 @@ import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
 import { ITERATION_OPTIONS } from "./capacity-options.ts";
+import { DOWN, UP } from "./cluster-options.ts";
 import {
   AGENTS,
   ALLOW_TARGET,
@@ -217,6 +218,8 @@ export const COMMAND_SPECS = {
       JSON_FLAG,
     ],
   },
+  up: UP,
+  down: DOWN,
   validate: {
     summary: "check what run takes and describe the load it will generate",
     positionals: [{ name: "PLAN|SCRIPT", required: true }],

@@ -1,12 +1,12 @@
 // `loadswarm keygen` generates a swarm key, which agents need to connect to each other, or an operator key, which signs
 // plans.
 
-import { randomBytes } from "node:crypto";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
+import { newSwarmKey } from "../swarm-key.ts";
 
 /** This holds the text of a new key and the message to print after it has been written to a file. */
 interface GeneratedKey {
@@ -14,12 +14,11 @@ interface GeneratedKey {
   readonly message: (file: string) => string;
 }
 
-/**
- * Generates a swarm key in the format of https://github.com/libp2p/specs/blob/master/pnet/Private-Networks-PSK-V1.md
- */
 function swarmKey(): GeneratedKey {
-  const key = `/key/swarm/psk/1.0.0/\n/base16/\n${randomBytes(32).toString("hex")}\n`;
-  return { key, message: (file) => `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n` };
+  return {
+    key: newSwarmKey(),
+    message: (file) => `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n`,
+  };
 }
 
 /** Generates an operator key. PEM parsers ignore leading text, so the file starts with the public key for reference. */

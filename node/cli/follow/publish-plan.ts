@@ -27,6 +27,7 @@ export interface Publication {
   readonly plan: LoadedPlan;
   /** This is the user's idempotency key. Without one, the publication gets a key of its own. */
   readonly key: string | null;
+  /** Without a key of the user's, that of a swarm in Kubernetes is used. */
   readonly operator: KeyObject | null;
 }
 
@@ -38,11 +39,12 @@ export interface Published {
 
 /** Publishes a plan. @throws PlanError or RefusedError if the swarm rejects it; LoadswarmError UNREACHABLE */
 export async function publishPlan(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
-  const { plan, key, operator } = publication;
+  const { plan, key } = publication;
   const caller = (request: Call) => client.call(request, RETRY_FOR_MS);
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(plan.plan, loadThreads, io);
+  const operator = publication.operator ?? (await client.operatorKey());
   await upload(caller, plan.blobs);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // The response alone cannot tell whose run it is: `created` is false for our own run too if the response to an

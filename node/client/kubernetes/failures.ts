@@ -45,8 +45,9 @@ export function lastingFailure(stderr: string, place: Place): LoadswarmError | n
   const [, code] = /^cannot start kubectl: (.*)/m.exec(stderr) ?? [];
   if (code !== undefined) {
     const why = code === "ENOENT" ? "is not on the PATH" : `cannot be started (${code})`;
-    const hint = "Install it (https://kubernetes.io/docs/tasks/tools/), or give the URL of an agent with --to URL.";
-    return new LoadswarmError("CONFIG_INVALID", `--to k8s:// needs kubectl, which ${why}`, hint);
+    const hint =
+      "Install it (https://kubernetes.io/docs/tasks/tools/). Only --to with the URL of an agent works without it.";
+    return new LoadswarmError("CONFIG_INVALID", `k8s:// needs kubectl, which ${why}`, hint);
   }
   const [, user, verb, resource] = FORBIDDEN.exec(stderr) ?? [];
   if (user !== undefined) return forbidden(user, verb!, resource!, place);

@@ -24,16 +24,24 @@ export class KubectlProcess {
    * A credential plug-in can always ask the user through stdin if that is a terminal. Only in the foreground can it
    * also open /dev/tty, and only there does Ctrl-C reach the process.
    */
-  constructor(args: readonly string[], env: Io["env"], isForeground: boolean, onStdout: (text: string) => void) {
+  constructor(
+    args: readonly string[],
+    env: Io["env"],
+    isForeground: boolean,
+    onStdout: (text: string) => void,
+    input?: string,
+  ) {
     const { LOADSWARM_TOKEN: _token, ...others } = env;
     this.#leadsGroup = !(isForeground && isatty(0)) && process.platform !== "win32";
     this.#child = spawn(process.execPath, [TETHER, ...args], {
       env: others,
-      stdio: [isatty(0) ? "inherit" : "ignore", "pipe", "pipe", "ipc"],
+      stdio: [input !== undefined ? "pipe" : isatty(0) ? "inherit" : "ignore", "pipe", "pipe", "ipc"],
       detached: this.#leadsGroup,
       windowsHide: true,
     });
     running.add(this);
+    // A kubectl that fails early reads nothing, and says why on stderr.
+    this.#child.stdin?.on("error", () => {}).end(input);
     this.#child.stdout!.setEncoding("utf8").on("data", onStdout);
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
       this.stderr = (this.stderr + text).slice(-MAX_STDERR_CHARS);

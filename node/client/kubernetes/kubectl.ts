@@ -1,4 +1,4 @@
-// Reads objects and forwards ports with the user's kubectl, which knows every way to log in to a cluster.
+// Reads and changes objects and forwards ports with the user's kubectl, which knows every way to log in to a cluster.
 
 import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -91,6 +91,13 @@ export class Kubectl {
     return found;
   }
 
+  /** Runs any other command with `input` as its stdin, and resolves to its stdout. Throws the same errors as `get`. */
+  async run(args: readonly string[], input?: string): Promise<string> {
+    const output = await this.#output([...this.#placeFlags(), ...args], input);
+    this.#hasLoggedIn = true;
+    return output;
+  }
+
   /** Forwards a free port of 127.0.0.1 to a pod. Throws the same errors as `get`. */
   async forward(pod: string, podPort: number): Promise<Forward> {
     const { promise, resolve } = Promise.withResolvers<number | "ended" | KubectlError>();
@@ -137,19 +144,30 @@ export class Kubectl {
   }
 
   async #json<T>(args: readonly string[]): Promise<T> {
+    const stdout = await this.#output([...args, "--output=json"]);
+    try {
+      return JSON.parse(stdout) as T;
+    } catch {
+      // The parser's message quotes the text, which may be a Secret.
+      throw new KubectlError("its output is not JSON", this.place);
+    }
+  }
+
+  async #output(args: readonly string[], input?: string): Promise<string> {
     let stdout = "";
     let failure: LoadswarmError | undefined;
     const giveUp = (error: LoadswarmError): void => {
       failure ??= error;
       kubectl.kill();
     };
-    // Later, Ctrl-C stops a run, and must not end the search for an agent that can do that.
-    const kubectl = new KubectlProcess([...args, "--output=json"], this.#io.env, !this.#hasLoggedIn, (text) => {
+    const onStdout = (text: string): void => {
       if (stdout === "" && text.startsWith("Please enter"))
         giveUp(notLoggedIn("the context has no credentials", this.place));
       if (stdout.length <= MAX_OUTPUT_LENGTH) stdout += text;
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
-    });
+    };
+    // Later, Ctrl-C stops a run, and must not end the search for an agent that can do that.
+    const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, input);
     // A plug-in may wait in silence, for a browser or for a touch of a hardware key.
     const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;
     using watch = new KubectlWatch(
@@ -165,12 +183,7 @@ export class Kubectl {
       if (watch.shown === "") this.#plugInMs = watch.waitedMs;
       this.#warn(withoutLog(kubectl.stderr), watch.shown);
     }
-    try {
-      return JSON.parse(stdout) as T;
-    } catch {
-      // The parser's message quotes the text, which may be a Secret.
-      throw new KubectlError("its output is not JSON", this.place);
-    }
+    return stdout;
   }
 }
 

@@ -1,5 +1,6 @@
 // Implements `--to k8s://NAMESPACE`: it lists the ready agents of a namespace and keeps forwarded ports to them.
 
+import type { KeyObject } from "node:crypto";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { decodeText } from "../../common/text-encoding.ts";
@@ -56,6 +57,10 @@ class PodDirectory implements Directory {
         throw error instanceof KubectlError ? new SilenceError(this.#described(name, pod), error.reason) : error;
       });
     });
+  }
+
+  async operatorKey(): Promise<KeyObject | null> {
+    return (await import("./operator-key.ts")).readOperatorSecret(this.#kubectl);
   }
 
   async #list(): Promise<readonly string[]> {

@@ -53,7 +53,7 @@ export class FakeCluster {
     FAKE_CLUSTER: this.folder,
     NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node"),
   };
-  #state = { config: kubeconfig("dev", "dev", "prod"), pods: [], secrets: {}, forbidden: [] };
+  #state = { config: kubeconfig("dev", "dev", "prod"), pods: [], objects: [], secrets: {}, forbidden: [] };
 
   constructor(state) {
     const script = `#!/bin/sh\nexec "${process.execPath}" "${import.meta.dirname}/fake-kubectl.ts" "$@"\n`;
@@ -79,7 +79,16 @@ export class FakeCluster {
 
   /** Lists every start of kubectl, with its process id, its arguments and its environment. */
   get calls() {
-    const file = join(this.folder, "calls");
+    return this.#lines("calls");
+  }
+
+  /** Lists every command that would have changed the cluster, with the objects that it was given. */
+  get changes() {
+    return this.#lines("changes");
+  }
+
+  #lines(name) {
+    const file = join(this.folder, name);
     return existsSync(file)
       ? readFileSync(file, "utf8")
           .split("\n")

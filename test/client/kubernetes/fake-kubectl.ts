@@ -27,7 +27,20 @@ function authorise(verb, resource, what, prefix = "Error from server (Forbidden)
 const notFound = (resource, what) => fail(`Error from server (NotFound): ${resource} "${what}" not found`);
 const print = (object) => console.log(JSON.stringify(object));
 
+/** Reviews of rights are answered, and what would change the cluster is only recorded. */
+function change() {
+  const { items } = JSON.parse(args.includes("--filename=-") ? readFileSync(0, "utf8") : '{"items":[]}');
+  if (items[0]?.kind !== "SelfSubjectAccessReview")
+    return appendFileSync(join(folder, "changes"), `${JSON.stringify({ command, items })}\n`);
+  for (const { verb, resource } of items.map(({ spec }) => spec.resourceAttributes))
+    console.log(String(!cluster.forbidden.includes(`${verb} ${resource}`)));
+}
+
 function get() {
+  if (kind.includes(",") || kind === "events") {
+    const isWanted = (object) => kind.includes(object.kind.toLowerCase().replace(/y$/, "ie"));
+    return print({ items: cluster.objects.filter(isWanted) });
+  }
   if (kind === "pods") {
     authorise("list", "pods", "pods");
     const [label, value] = flag("selector").split("=");
@@ -35,9 +48,13 @@ function get() {
     return print({ items: namespace === "load" ? pods : [] });
   }
   authorise("get", `${kind}s`, `${kind}s "${name}"`);
-  if (kind === "namespace") return ["load", "default"].includes(name) ? print({}) : notFound("namespaces", name);
+  if (kind === "namespace")
+    return ["load", "default"].includes(name) ? print({ metadata: { name } }) : notFound("namespaces", name);
   if (!(name in cluster.secrets)) return notFound("secrets", name);
-  return print({ data: { tokens: Buffer.from(cluster.secrets[name]).toString("base64") } });
+  const texts = typeof cluster.secrets[name] === "string" ? { tokens: cluster.secrets[name] } : cluster.secrets[name];
+  return print({
+    data: Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, Buffer.from(text).toString("base64")])),
+  });
 }
 
 /** A silent node keeps its connections open and passes nothing on, and a new forward to it never opens. */
@@ -71,4 +88,6 @@ else if (cluster.hangs) {
   console.error(cluster.hangs);
   setInterval(() => {}, 1000);
 } else if (command === "get") get();
+else if (command === "logs") console.log(cluster.log);
+else if (command !== "port-forward") change();
 else forward(kind.slice("pod/".length));

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { AgentProcesses } from "../../../node/cli/local/spawn-agents.ts";
 import { publish } from "../../../node/package/library.mjs";
+import { newOperator } from "../../../node/wire/permit.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { until } from "../../support/until.ts";
 import { FakeCluster, kubeconfig, pod, TO } from "./fake-cluster.ts";
@@ -221,4 +222,22 @@ it("the library and Artillery's command line reach the swarm", async (t) => {
   const summary = await publish(planOf(cluster, "library"), { to: "k8s://load", kubeContext: "prod", onMessage() {} });
   assert.deepEqual([summary.requests.total, receivedAt("/library").length, receivedAt("/artillery").length], [6, 6, 2]);
   assert.doesNotMatch(JSON.stringify(cluster.calls), /--context=dev/);
+});
+
+it("signs with the operator's Secret, and says so to a user who may not read it", async () => {
+  const { pem, operator } = newOperator();
+  const env = new FakeCluster().env;
+  const { apiUrl } = await processes.start({
+    env,
+    name: "c",
+    join: [],
+    flags: ["--workers", "1", "--operators", operator],
+  });
+  const secrets = { "loadswarm-operator": { "operator.key": pem } };
+  const cluster = new FakeCluster({ pods: [pod("c", apiUrl)], secrets, forbidden: ["get secrets"] });
+  const args = ["publish", planOf(cluster, "signed"), ...TO];
+  assert.match((await cluster.run(args)).stderr, /operator has signed.*Secret loadswarm-operator/s);
+  cluster.change({ forbidden: [] });
+  await cluster.output(args);
+  assert.equal(receivedAt("/signed").length, 6);
 });

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: images.sh [PID REGISTRY]
-# Builds both targets of the Dockerfile, and the image of the last release from its own Dockerfile. With arguments, it also
+# Builds both targets of the packed Dockerfile, and the image of the last release from its own. With arguments, it also
 # pushes them to a registry in the network of the process PID. Layers are kept in ~/.cache/loadswarm-kubernetes/images.
 set -euo pipefail
 # The mounts of buildah and mmdebstrap must not outlive this script, so it gets a mount namespace of its own.
@@ -79,10 +79,13 @@ if ! exists "$released_image"; then
   git archive "$released" | tar -x -C "$work/released"
   build "$released_image" "$work/released"
 fi
+# Users build the image from the installed package, which lacks much of the checkout.
+mkdir "$work/package"
+tar -xzf "$work/$(npm pack --silent --pack-destination "$work")" -C "$work/package" --strip-components=1
 # The name keeps the layers of the first stage when those of earlier builds are removed.
-build first-stage . --target build
-build "loadswarm:$version" .
-build "loadswarm-locust:$version" . --target locust
+build first-stage "$work/package" --target build
+build "loadswarm:$version" "$work/package"
+build "loadswarm-locust:$version" "$work/package" --target locust
 "${buildah[@]}" rmi --prune
 
 [ $# -gt 0 ] || exit 0

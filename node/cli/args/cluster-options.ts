@@ -1,0 +1,49 @@
+// Defines the commands that make objects in a Kubernetes cluster.
+
+import { flag, toggle } from "../../loader/options/spec.ts";
+import { KUBE_CONTEXT } from "./common-options.ts";
+
+const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
+const CONTEXT = { ...KUBE_CONTEXT, help: "context of the kubeconfig (default: the current one)" } as const;
+
+/** An option of `up` that is not given keeps its last value, so none of them has a default here. */
+export const UP = {
+  summary: "start a swarm in a Kubernetes namespace, or change it, and wait until it is ready",
+  positionals: [NAMESPACE],
+  examples: [
+    [
+      "loadswarm up k8s://loadswarm --image REGISTRY/IMAGE --agents 20 --allow-target shop.example.com",
+      "Start 20 agents.",
+    ],
+    ["loadswarm up k8s://loadswarm --agents 50", "Change their number, and keep the other settings."],
+  ],
+  options: [
+    flag("image", "string", "IMAGE", "image of the agents, in a registry that the nodes can pull from"),
+    flag("agents", "integer", "N", "run N agents as a Deployment (default: 3)", { min: 1 }),
+    toggle("daemonset", "run one agent on each node that has the label loadswarm.io/pool=true"),
+    flag("for", "string", "FILE", "run as many agents as plan-capacity computes for this test"),
+    flag(
+      "cpu",
+      "string",
+      "CORES",
+      "cores of each agent; of a fraction such as 0.25 or 250m only that is reserved (default: 2)",
+    ),
+    flag("memory", "size", "SIZE", "memory of each agent (default: 1GiB)"),
+    flag("allow-target", "list", "HOST,…", "hosts, addresses and CIDR blocks that may receive load (default: none)"),
+    flag("remote-write-url", "string", "URL", "push metrics to this Prometheus remote write URL; '' turns that off"),
+    { ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"), default: null },
+    flag("pull-secret", "string", "NAME", "Secret in the namespace that logs in to the registry"),
+    {
+      ...flag("timeout", "duration", "TIME", "give up after this long without progress", { min: 1000 }),
+      default: 300_000,
+    },
+    toggle("dry-run", "print the objects without their keys, and use no cluster"),
+    CONTEXT,
+  ],
+} as const;
+
+export const DOWN = {
+  summary: "remove what up has made in a Kubernetes namespace",
+  positionals: [NAMESPACE],
+  options: [toggle("force", "remove the swarm although a run is active, or no agent responds"), CONTEXT],
+} as const;

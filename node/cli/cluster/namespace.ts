@@ -1,0 +1,85 @@
+// Finds out what a namespace holds, and what the user may do in it.
+
+import { placeText } from "../../client/kubernetes/failures.ts";
+import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { isMadeByUp, type KubeObject, nameOf } from "./objects.ts";
+
+/** `up` makes objects of these resources. Each has its API group after the first dot. */
+export const RESOURCES = [
+  "serviceaccounts",
+  "configmaps",
+  "secrets",
+  "services",
+  "networkpolicies.networking.k8s.io",
+  "deployments.apps",
+  "daemonsets.apps",
+  "poddisruptionbudgets.policy",
+];
+
+/** Kubernetes puts these into every namespace. */
+const OF_KUBERNETES = new Set(["serviceaccount/default", "configmap/kube-root-ca.crt"]);
+
+export type Right = readonly [verb: string, resource: string];
+
+export async function list(kubectl: Kubectl, resources: readonly string[], ...flags: string[]): Promise<KubeObject[]> {
+  return (await kubectl.get<{ items: KubeObject[] }>(resources.join(","), ...flags)).items;
+}
+
+/** Resolves to null if the namespace does not exist. One that the user may not read is taken to be somebody else's. */
+export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null> {
+  const name = kubectl.place.namespace;
+  try {
+    return await kubectl.get<KubeObject>("namespace", name);
+  } catch (error) {
+    if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
+    if (error instanceof LoadswarmError && error.code === "UNAUTHORIZED")
+      return { kind: "Namespace", metadata: { name } };
+    throw error;
+  }
+}
+
+/** Asks the API server about all rights at once. @throws LoadswarmError UNAUTHORIZED */
+export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): Promise<void> {
+  const reviews = rights.map(([verb, name]) => {
+    const [, resource, group = "", subresource = ""] = /^(\w+)(?:\.(.+)|\/(.+))?$/.exec(name)!;
+    const namespace = resource === "namespaces" ? "" : kubectl.place.namespace;
+    const spec = { resourceAttributes: { verb, resource, group, subresource, namespace } };
+    return { apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview", spec };
+  });
+  const output = await send(
+    kubectl,
+    ["create", "--validate=false", '--output=jsonpath={.status.allowed}{"\\n"}'],
+    reviews,
+  );
+  const answers = output.split("\n");
+  const missing = rights.filter((_, i) => answers[i] !== "true").map((right) => right.join(" "));
+  if (missing.length === 0) return;
+  const more = missing.length > 3 ? `, and lack ${missing.length - 3} more rights` : "";
+  throw new LoadswarmError(
+    "UNAUTHORIZED",
+    `you may not ${missing.slice(0, 3).join(" or ")} for ${placeText(kubectl.place)}${more}`,
+    "Ask the cluster's administrator for an empty namespace in which you have the role admin. Nothing was changed.",
+  );
+}
+
+/** Objects go through stdin, because an argument list or a file would show their keys to others. */
+export async function send(kubectl: Kubectl, args: readonly string[], items: readonly object[]): Promise<string> {
+  try {
+    return await kubectl.run([...args, "--filename=-"], JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+  } catch (error) {
+    if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
+    const hint = "Mend that and run the command again, or remove what was made with `loadswarm down`.";
+    throw new LoadswarmError("CONFIG_INVALID", `the cluster refuses an object: ${error.reason}`, hint, error);
+  }
+}
+
+/** Lists all that the deletion of the namespace would take from others. An object with an owner goes with that. */
+export async function objectsOfOthers(kubectl: Kubectl): Promise<KubeObject[]> {
+  const names = await kubectl.run(["api-resources", "--namespaced", "--verbs=list,delete", "--output=name"]);
+  const resources = names.split(/\s+/).filter((name) => name !== "" && !/^events(\.events\.k8s\.io)?$/.test(name));
+  return (await list(kubectl, resources)).filter(
+    (object) =>
+      !isMadeByUp(object) && !object.metadata["ownerReferences"]?.length && !OF_KUBERNETES.has(nameOf(object)),
+  );
+}

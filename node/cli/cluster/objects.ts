@@ -1,0 +1,54 @@
+// Reads the manifests that the package carries, and prints Kubernetes objects.
+
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { parse, stringify } from "yaml";
+
+/** The API server validates the fields, and tests check ours against its schema. */
+export type Fields = Record<string, any>;
+
+export interface KubeObject extends Fields {
+  kind: string;
+  metadata: { name: string; labels?: Record<string, string>; annotations?: Record<string, string> } & Fields;
+}
+
+/** The package's folder has the Dockerfile and `k8s/`. */
+export const PACKAGE = fileURLToPath(new URL("../../../", import.meta.url));
+export const MANAGED_BY = "app.kubernetes.io/managed-by";
+/** A pod's template has this annotation, so that it changes with what the pod reads only when it starts. */
+export const CHECKSUM = "loadswarm.io/checksum";
+/** The pods of Jobs have these labels. Services select agents by the name `loadswarm`, so theirs differs. */
+export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
+export const API_SERVICE = "loadswarm-api";
+
+/** Kubernetes reads YAML 1.1, in which words such as `on` are not strings. */
+const YAML = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
+
+/** Reads a file of `k8s/`. What it shares through YAML's anchors is copied, so that each part can be changed alone. */
+export function manifest(file: string): KubeObject {
+  return JSON.parse(JSON.stringify(parse(readFileSync(`${PACKAGE}k8s/${file}`, "utf8"), YAML)));
+}
+
+export function yamlOf(objects: readonly KubeObject[]): string {
+  return objects.map((object) => stringify(object, YAML)).join("---\n");
+}
+
+export function checksumOf(value: unknown): string {
+  return createHash("sha256").update(JSON.stringify(value)).digest("hex");
+}
+
+/** Returns the name by which kubectl knows an object. */
+export function nameOf({ kind, metadata }: KubeObject): string {
+  return `${kind.toLowerCase()}/${metadata.name}`;
+}
+
+export function isMadeByUp({ metadata }: KubeObject): boolean {
+  return metadata.labels?.[MANAGED_BY] === "loadswarm";
+}
+
+/** Names the first few objects in a message. */
+export function someOf(objects: readonly KubeObject[]): string {
+  const named = objects.slice(0, 3).map(nameOf).join(", ");
+  return objects.length > 3 ? `${named} and ${objects.length - 3} more` : named;
+}

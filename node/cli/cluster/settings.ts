@@ -1,0 +1,135 @@
+// Works out the settings of a swarm from the flags of `up` and from those that it was given before.
+
+import { checkAllowEntry } from "../../agent/config/config.ts";
+import { checkPushUrl } from "../../agent/config/push-target.ts";
+import { ownVersion } from "../../agent/version.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { printable } from "../../common/printable.ts";
+import { requestsOf } from "../../plan/requests.ts";
+import { toolOf } from "../../tools/table.ts";
+import { COMMAND_SPECS } from "../args/command-specs.ts";
+import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
+import { capacityFor } from "../capacity/capacity.ts";
+import { peakDemand } from "../capacity/demand.ts";
+import { assumptionsOf } from "../capacity/iteration.ts";
+import type { Invocation } from "../invocation.ts";
+import { loadSource } from "../source/load-source.ts";
+import { checkImage, checkObjectName } from "./names.ts";
+
+/** The cluster keeps these as JSON, so a field may only be added. */
+export interface Settings {
+  /** Null means this version's image, which must already be on the nodes. */
+  readonly image: string | null;
+  readonly isDaemonSet: boolean;
+  /** This is the size of the Deployment, which stands beside the DaemonSet if there is one. */
+  readonly replicas: number;
+  readonly millicores: number;
+  readonly memoryMiB: number;
+  readonly allowTargets: readonly string[];
+  readonly remoteWriteUrl: string;
+  readonly hasLocust: boolean;
+  readonly pullSecret: string;
+}
+
+export const DEFAULTS: Settings = {
+  image: null,
+  isDaemonSet: false,
+  replicas: 3,
+  millicores: 2000,
+  memoryMiB: 1024,
+  allowTargets: [],
+  remoteWriteUrl: "",
+  hasLocust: false,
+  pullSecret: "",
+};
+
+/** An idle agent takes half of this. */
+const MIN_MEMORY_MIB = 256;
+/** No larger swarm has been simulated, so a larger number is most likely mistyped. */
+const MAX_AGENTS = 10_000;
+
+/** Returns the settings that the flags change. @throws LoadswarmError USAGE, CONFIG_INVALID */
+export function givenSettings(values: Invocation<"up">["values"]): Partial<Settings> {
+  const { image, agents, daemonset, cpu, memory, locust } = values;
+  const { "allow-target": allowTargets, "remote-write-url": remoteWriteUrl, "pull-secret": pullSecret } = values;
+  if ([agents !== null, daemonset, values.for !== null].filter(Boolean).length > 1)
+    throw new LoadswarmError(
+      "USAGE",
+      "--agents, --daemonset and --for each decide the number of agents",
+      "Give one of them.",
+    );
+  if (agents !== null && agents > MAX_AGENTS)
+    throw new LoadswarmError("USAGE", `--agents is above ${MAX_AGENTS}`, "Give fewer agents more cores with --cpu.");
+  if (memory !== null && memory < MIN_MEMORY_MIB * 2 ** 20)
+    throw new LoadswarmError(
+      "USAGE",
+      `--memory is below ${MIN_MEMORY_MIB}MiB`,
+      "Give it with its unit, as in --memory 1GiB.",
+    );
+  for (const entry of allowTargets ?? []) checkAllowEntry(entry);
+  if (remoteWriteUrl) {
+    const login = "for a receiver that needs a login, install the chart: see docs/kubernetes.md";
+    checkPushUrl(remoteWriteUrl, "--remote-write-url", { example: "http://prometheus:9090/api/v1/write", login });
+  }
+  if (pullSecret) checkObjectName("--pull-secret", pullSecret);
+  return {
+    ...(image !== null && { image: checkImage(image) }),
+    ...(agents !== null && { replicas: agents }),
+    ...((daemonset || agents !== null || values.for !== null) && { isDaemonSet: daemonset }),
+    ...(cpu !== null && { millicores: millicoresOf(cpu) }),
+    ...(memory !== null && { memoryMiB: Math.ceil(memory / 2 ** 20) }),
+    ...(allowTargets !== null && { allowTargets }),
+    ...(remoteWriteUrl !== null && { remoteWriteUrl }),
+    ...(locust !== null && { hasLocust: locust }),
+    ...(pullSecret !== null && { pullSecret }),
+  };
+}
+
+function millicoresOf(text: string): number {
+  const [, amount, isMilli] = /^(\d*\.?\d+)(m?)$/.exec(text) ?? [];
+  const millicores = Math.round(Number(amount) * (isMilli ? 1 : 1000));
+  if (millicores >= 1 && millicores <= 1_024_000) return millicores;
+  const message = `--cpu ${JSON.stringify(text)} is not a number of cores from 1m to 1024`;
+  throw new LoadswarmError("USAGE", message, "Write it as 2, 0.25 or 250m.");
+}
+
+export function imageOf({ image, hasLocust }: Settings): string {
+  return image ?? `loadswarm${hasLocust ? "-locust" : ""}:${ownVersion()}`;
+}
+
+/** Returns the size that `plan-capacity` computes for a test with its defaults. @throws LoadswarmError */
+export async function sizeFor(file: string, settings: Settings, io: Io): Promise<Partial<Settings>> {
+  const { plan } = await loadSource(file, {}, io);
+  const usual = (name: string) =>
+    COMMAND_SPECS["plan-capacity"].options.find((each) => each.name === name)!.default as number;
+  const unknown = { requests: null, thinkMs: null };
+  const { isScript, needsPython } = toolOf(plan);
+  const cores = settings.millicores / 1000;
+  const machines = {
+    // The estimate leaves one core of a node to the system.
+    nodeCores: Math.ceil(cores) + 1,
+    nodes: null,
+    requestsPerCore: (REQUESTS_PER_CORE[isScript ? "script" : "plan"] * cores) / Math.ceil(cores),
+    targetAddresses: usual("target-addresses"),
+    exchangeBytes: usual("exchange-bytes"),
+    nodeGbps: usual("node-gbps"),
+    ports: usual("ports"),
+    conntrack: usual("conntrack"),
+  };
+  const steps = Math.max(requestsOf(plan).length, plan.scenarios.length);
+  const { agents, fits, perAgent } = capacityFor(
+    peakDemand(plan, usual("latency"), unknown),
+    machines,
+    steps,
+    isScript,
+  );
+  if (!fits) {
+    const hint = `See which limit it reaches: loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
+    throw new LoadswarmError("USAGE", `${file} fits no swarm of agents with --cpu ${cores}`, hint);
+  }
+  io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
+  for (const assumption of assumptionsOf(plan, unknown)) io.stderr.write(`  note: ${printable(assumption)}\n`);
+  const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
+  return { replicas: agents, memoryMiB, ...(needsPython && { hasLocust: true }) };
+}

@@ -1,0 +1,99 @@
+// Makes the objects of `up` from the manifests: an overlay with the components `api` and `allow-scripts`.
+
+import {
+  API_SERVICE,
+  CHECKSUM,
+  checksumOf,
+  type Fields,
+  JOB_LABELS,
+  type KubeObject,
+  MANAGED_BY,
+  manifest,
+} from "./objects.ts";
+import { imageOf, type Settings } from "./settings.ts";
+
+/** The ConfigMap keeps the settings under this annotation, for the next `up`. */
+export const SETTINGS = "loadswarm.io/settings";
+const TOKEN_FILE = "/etc/loadswarm/api-tokens/tokens";
+
+/** Puts an object into the namespace, with the label by which `up` and `down` know their own. */
+export function marked(object: KubeObject, namespace: string): KubeObject {
+  const labels = { ...object.metadata.labels, [MANAGED_BY]: "loadswarm" };
+  const place = object.kind === "Namespace" ? { name: namespace } : { namespace };
+  return { ...object, metadata: { ...object.metadata, ...place, labels } };
+}
+
+/** Returns all but the Namespace and the Secrets. The policies come before the pods that they protect. */
+export function swarmObjects(namespace: string, settings: Settings, operator: string): KubeObject[] {
+  const config = configOf(settings, operator);
+  const apiPolicy = manifest("components/api/network-policy.yaml");
+  apiPolicy["spec"].ingress[0].from = [{ podSelector: { matchLabels: JOB_LABELS } }];
+  const files = settings.isDaemonSet
+    ? ["daemonset/daemon-set.yaml", "daemonset/extra.yaml", "daemonset/extra-budget.yaml"]
+    : ["deployment/deployment.yaml", "deployment/budget.yaml"];
+  const overlay = files.map((file) => manifest(`overlays/${file}`));
+  return [
+    // The pods of Jobs get the pull secret from this account.
+    { ...manifest("base/service-account.yaml"), ...pullSecretsOf(settings) },
+    config,
+    manifest("base/network-policy.yaml"),
+    apiPolicy,
+    manifest("base/service.yaml"),
+    manifest("components/api/service.yaml"),
+    ...overlay.map((object) => ("template" in object["spec"] ? withAgents(object, settings, config) : object)),
+  ].map((object) => marked(object, namespace));
+}
+
+function pullSecretsOf({ pullSecret }: Settings): Fields {
+  return pullSecret === "" ? {} : { imagePullSecrets: [{ name: pullSecret }] };
+}
+
+function configOf(settings: Settings, operator: string): KubeObject {
+  const { allowTargets, remoteWriteUrl, hasLocust } = settings;
+  const config = manifest("base/config.yaml");
+  config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
+  Object.assign(config["data"], {
+    ...(allowTargets.length > 0 && { LOADSWARM_ALLOW_TARGET: allowTargets.join(",") }),
+    LOADSWARM_ALLOW_SCRIPTS: "true",
+    LOADSWARM_OPERATORS: operator,
+    LOADSWARM_API_TOKEN_FILE: TOKEN_FILE,
+    LOADSWARM_API_HOST: API_SERVICE,
+    // With this, `kubectl exec POD -- loadswarm status` needs no flag.
+    LOADSWARM_TOKEN_FILE: TOKEN_FILE,
+    ...(remoteWriteUrl !== "" && { LOADSWARM_REMOTE_WRITE_URL: remoteWriteUrl }),
+    ...(hasLocust && { LOADSWARM_PYTHON: "/opt/locust/bin/python" }),
+  });
+  return config;
+}
+
+function withAgents(workload: KubeObject, settings: Settings, config: KubeObject): KubeObject {
+  const patches = ["pod", "api"].map((component) => manifest(`components/${component}/pod.yaml`)["spec"]);
+  const spec = patches.reduce(merged, workload["spec"]);
+  const { metadata, spec: pod } = spec.template;
+  const { millicores, memoryMiB } = settings;
+  const [cores, memory] = [
+    Math.ceil(millicores / 1000),
+    memoryMiB % 1024 === 0 ? `${memoryMiB / 1024}Gi` : `${memoryMiB}Mi`,
+  ];
+  // A limit below a whole core would throttle a load thread in the middle of its requests.
+  const resources = {
+    requests: { cpu: millicores % 1000 === 0 ? String(cores) : `${millicores}m`, memory },
+    limits: { cpu: String(cores), memory },
+  };
+  Object.assign(pod, pullSecretsOf(settings));
+  Object.assign(pod.containers[0], { image: imageOf(settings), resources });
+  metadata.labels[MANAGED_BY] = "loadswarm";
+  metadata.annotations[CHECKSUM] = checksumOf([config["data"], pod]);
+  if (workload.kind === "Deployment") spec.replicas = settings.replicas;
+  return { ...workload, spec };
+}
+
+/** Applies a patch as Kustomize does to these files: maps are merged by key, and lists by the names of their items. */
+function merged(base: any, patch: any): any {
+  if (base === undefined || typeof patch !== "object") return patch;
+  if (!Array.isArray(patch))
+    return { ...base, ...Object.fromEntries(Object.keys(patch).map((key) => [key, merged(base[key], patch[key])])) };
+  const items = new Map<string, Fields>(base.map((item: Fields) => [item["name"], item]));
+  for (const item of patch) items.set(item.name, merged(items.get(item.name), item));
+  return [...items.values()];
+}

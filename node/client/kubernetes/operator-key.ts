@@ -1,0 +1,34 @@
+// Reads the operator's key from its Secret, so that Kubernetes' own roles decide who may sign a plan.
+
+import type { KeyObject } from "node:crypto";
+import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
+import { readOperatorKey } from "../../wire/permit.ts";
+import { type Kubectl, KubectlError } from "./kubectl.ts";
+
+/** No agent mounts this Secret. */
+export const OPERATOR_SECRET = "loadswarm-operator";
+
+type Data = Readonly<Record<string, string>> | undefined;
+
+/** @throws LoadswarmError CONFIG_INVALID */
+export function operatorKeyIn(data: Data): KeyObject {
+  try {
+    return readOperatorKey(decodeText(Buffer.from(data?.["operator.key"] ?? "", "base64")));
+  } catch {
+    const hint =
+      "Put the output of `loadswarm keygen --operator` there, or delete the Secret and run `loadswarm up` again.";
+    throw invalidConfig(`the Secret ${OPERATOR_SECRET} has no operator key under "operator.key"`, hint);
+  }
+}
+
+/** Resolves to null if there is no such Secret or the user may not read it, because agents may need no signature. */
+export async function readOperatorSecret(kubectl: Kubectl): Promise<KeyObject | null> {
+  try {
+    return operatorKeyIn((await kubectl.get<{ data: Data }>("secret", OPERATOR_SECRET)).data);
+  } catch (error) {
+    if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
+    if (error instanceof LoadswarmError && error.code === "UNAUTHORIZED") return null;
+    throw error;
+  }
+}

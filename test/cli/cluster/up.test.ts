@@ -1,0 +1,158 @@
+// Tests `up` and `down` against the stand-in for kubectl: what they refuse, what they send, and what they explain.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { keysBeside } from "../../../node/cli/cluster/keys.ts";
+import { problemOf } from "../../../node/cli/cluster/pod-problems.ts";
+import { DEFAULTS } from "../../../node/cli/cluster/settings.ts";
+import { marked, swarmObjects } from "../../../node/cli/cluster/swarm-objects.ts";
+import { FakeCluster, kubeconfig } from "../../client/kubernetes/fake-cluster.ts";
+import { find, objectsOf } from "../../kubernetes/manifest.ts";
+import { FakeIo, runCli } from "../fake-io.ts";
+
+const UP = ["up", "k8s://load"];
+const object = (kind, name, metadata = {}) => ({ kind, metadata: { name, ...metadata } });
+const helm = { labels: { "loadswarm.io/agent": "true" }, annotations: { "meta.helm.sh/release-name": "team" } };
+const keys = keysBeside([]);
+const installed = (settings) => [
+  ...keys.missing.map((secret) => marked(secret, "load")),
+  ...swarmObjects("load", { ...DEFAULTS, ...settings }, keys.operator),
+];
+
+const REFUSALS = {
+  "no kubectl": [{ env: { PATH: "/nonexistent" } }, UP, /needs kubectl.*Install it/s],
+  "no context": [{ config: kubeconfig("", "dev") }, UP, /no current context.*--kube-context: dev/s],
+  "a bare namespace": [{}, ["up", "load"], /"load" is not k8s:\/\/NAMESPACE/],
+  "no agents": [{}, [...UP, "--agents", "0"], /--agents: "0" is not at least 1/],
+  "two sizes": [{}, [...UP, "--agents", "3", "--daemonset"], /each decide the number of agents/],
+  "a bad number of cores": [{}, [...UP, "--cpu", "two"], /not a number of cores/],
+  "memory without a unit": [{}, [...UP, "--memory", "512"], /below 256MiB.*unit/s],
+  "a bad image": [{}, [...UP, "--image", "my image"], /not the name of an image/],
+  "a URL as a target": [{}, [...UP, "--allow-target", "http://shop/"], /--allow-target "http:\/\/shop\/"/],
+  "a password in a URL": [{}, [...UP, "--remote-write-url", "http://a:b@c/"], /contains a user or password/],
+  "no right to make the namespace": [
+    { forbidden: ["create namespaces"] },
+    ["up", "k8s://new"],
+    /may not create namespaces/,
+  ],
+  "no right to make a policy": [{ forbidden: ["create networkpolicies"] }, UP, /may not create networkpolicies/],
+  "the namespace of an application": [
+    { objects: [object("Deployment", "shop")] },
+    UP,
+    /holds deployment\/shop, which up/,
+  ],
+  "a key that somebody else made": [
+    { objects: [object("Secret", "loadswarm-swarm-key")] },
+    UP,
+    /holds secret\/loadswarm-/,
+  ],
+  "a Helm release": [{ objects: [object("DaemonSet", "loadswarm", helm)] }, UP, /holds the Helm release team/],
+  "another kind of swarm": [{ objects: installed({}) }, [...UP, "--daemonset"], /is a Deployment.*loadswarm down/s],
+  "down for a Helm release": [
+    { objects: [object("DaemonSet", "loadswarm", helm)] },
+    ["down", "k8s://load"],
+    /helm uninstall/,
+  ],
+  "down without the right": [{ forbidden: ["delete secrets"] }, ["down", "k8s://load"], /may not delete secrets/],
+};
+
+describe("refusals before anything is changed", () => {
+  for (const [name, [{ env, ...state }, args, message]] of Object.entries(REFUSALS)) {
+    it(name, async () => {
+      const cluster = new FakeCluster(state);
+      const { code, err } = await runCli(args, new FakeIo({ ...cluster.env, ...env }));
+      assert.match(err, message);
+      assert.deepEqual([code, err.split("\n").length, cluster.changes], [104, 3, []], err);
+    });
+  }
+});
+
+/** No pod ever comes up in the stand-in, so `up` ends at its timeout. */
+async function up(objects, ...flags) {
+  const cluster = new FakeCluster({ objects });
+  const { code, out, err } = await runCli([...UP, "--timeout", "1s", ...flags], new FakeIo(cluster.env));
+  assert.equal(code, 112, err);
+  const sent = (wanted) => cluster.changes.filter(({ command }) => command === wanted).flatMap(({ items }) => items);
+  return { created: sent("create"), applied: sent("apply"), shown: out + err + JSON.stringify(cluster.calls) };
+}
+
+describe("up", { concurrency: true }, () => {
+  it("names the context, and shows its keys in no output, argument or variable", async () => {
+    const { created, applied, shown } = await up([]);
+    assert.match(shown, /^starting 3 agents .* in the namespace load of the context dev\n/);
+    const values = created.flatMap(({ data }) => Object.values(data));
+    assert.equal(values.length, 4);
+    for (const value of values)
+      for (const text of [value, atob(value).match(/\S{64}/)[0]])
+        assert.ok(!(shown + JSON.stringify(applied)).includes(text));
+  });
+
+  it("keeps the keys, the earlier settings and a size that kubectl has set", async () => {
+    const objects = installed({ image: "r.test/l:1", allowTargets: ["shop.test"], millicores: 250 });
+    find(objects, "Deployment/loadswarm").spec.replicas = 7;
+    const { created, applied } = await up(objects, "--memory", "2GiB");
+    assert.deepEqual(created, []);
+    assert.deepEqual(find(applied, "ConfigMap/loadswarm").data, find(objects, "ConfigMap/loadswarm").data);
+    const { replicas, template } = find(applied, "Deployment/loadswarm").spec;
+    const resources = { requests: { cpu: "250m", memory: "2Gi" }, limits: { cpu: "1", memory: "2Gi" } };
+    assert.partialDeepStrictEqual([replicas, template.spec.containers[0]], [7, { image: "r.test/l:1", resources }]);
+  });
+
+  it("makes only the keys that an interrupted up has left out, with the token that exists", async () => {
+    const { created } = await up(installed({}).slice(0, 2));
+    assert.deepEqual(
+      created.map(({ metadata, data }) => [metadata.name, data.token]),
+      [["loadswarm-operator", keys.missing[1].data.tokens]],
+    );
+  });
+
+  it("replaces the pods for another target, and not for another size", () => {
+    const templateOf = (settings) => find(installed(settings), "Deployment/loadswarm").spec.template;
+    assert.deepEqual(templateOf({ replicas: 50 }), templateOf({}));
+    assert.notDeepEqual(templateOf({ allowTargets: ["a.test"] }), templateOf({}));
+  });
+
+  it("prints no Secret in a dry run, which needs no kubectl, and sizes the swarm as plan-capacity does", async () => {
+    const scenarios = { s: { executor: "constant-arrival-rate", rate: 500_000, duration: "1m", flow: [{ get: "/" }] } };
+    const plan = new FakeCluster().write(
+      "plan.yaml",
+      JSON.stringify({ name: "p", target: "http://shop.test", scenarios }),
+    );
+    const objects = objectsOf((await runCli([...UP, "--dry-run", "--for", plan, "--cpu", "4"])).out);
+    assert.ok(objects.every(({ kind }) => kind !== "Secret"));
+    const { agents } = JSON.parse((await runCli(["plan-capacity", plan, "--node-cores", "5", "--json"])).out);
+    assert.ok(agents > 3);
+    assert.equal(find(objects, "Deployment/loadswarm").spec.replicas, agents);
+  });
+});
+
+it("explains the problems that the cluster's test does not meet", () => {
+  const daemonSet = (desiredNumberScheduled) => ({
+    metadata: { uid: "d" },
+    status: { desiredNumberScheduled, currentNumberScheduled: 0 },
+  });
+  const refusal = (message) => [
+    { involvedObject: { uid: "d" }, message: `Error creating: pods "a" is forbidden: ${message}` },
+  ];
+  const ended = (terminated) => [
+    {
+      metadata: { name: "a" },
+      status: { containerStatuses: [{ name: "agent", state: { waiting: {} }, lastState: { terminated } }] },
+    },
+  ];
+  assert.match(problemOf([daemonSet(0)], [], []).text, /no node has the label/);
+  assert.match(
+    problemOf([daemonSet(2)], [], refusal('violates PodSecurity "restricted"')).text,
+    /^Pod Security refuses the pods: viol/,
+  );
+  assert.match(
+    problemOf([daemonSet(2)], [], refusal("a webhook says no")).text,
+    /^the cluster refuses the pods: a webhook/,
+  );
+  assert.match(problemOf([], ended({ reason: "OOMKilled" }), []).hint, /--memory/);
+  assert.partialDeepStrictEqual(problemOf([], ended({ exitCode: 104 }), []), {
+    text: "the agents exit with code 104",
+    crashedPod: "a",
+  });
+  assert.equal(problemOf([daemonSet(2)], [], []), null);
+});
