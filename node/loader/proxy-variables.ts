@@ -37,7 +37,7 @@ export function readProxies(
   const uses = new Set<string>();
   for (const scheme of needed) {
     const name = variables[scheme]!;
-    const { protocol, host, username, password } = urlIn(name, env[name]!);
+    const { protocol, host, username, password } = proxyUrlIn(name, env[name]!);
     const url = (urls[scheme] = `${protocol}//${host}`);
     if (username || password) logins[loginFileOf(scheme)] = Buffer.from(`${username}:${password}`);
     uses.add(`${name} (${url})`);
@@ -45,7 +45,7 @@ export function readProxies(
   return { proxies: { ...urls, ...rules }, logins, text: [...uses].join(" and ") };
 }
 
-function urlIn(name: string, value: string): URL {
+export function proxyUrlIn(name: string, value: string): URL {
   const url = URL.parse(value.includes("://") ? value : `http://${value}`);
   if (url !== null && PROXY_SCHEME.test(url.protocol) && url.hostname !== "") return url;
   const hint = "Write http://user:password@proxy:3128, with %XX for special characters, or use https:// or socks5://.";

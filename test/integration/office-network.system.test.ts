@@ -91,6 +91,19 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
       assert.match(writes.join("\n"), /^http_reqs,\S+ order="17",url=/m);
     });
 
+    if (agents === 1)
+      it("a module is downloaded through the proxy", async (t) => {
+        const server = createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true });
+        const [{ port }, proxy] = [await started(t, server), await startProxy(t)];
+        const script = `import "https://modules.test:${port}/a.js"; export default () => {};`;
+        const { stderr } = await run(`SSL_CERT_FILE=ca.pem HTTPS_PROXY=${proxy.url} ${k6} test.js`, script, {
+          "ca.pem": CERTIFICATE,
+        });
+        // The certificate is trusted, so its only flaw is that it has another name.
+        assert.match(stderr, /ALTNAME_INVALID|valid for localhost/);
+        assert.equal(proxy.seen[0], `CONNECT modules.test:${port}`);
+      });
+
     if (process.env.K6) return;
     for (const processor of agents === 1 ? [undefined, "./p.js"] : [undefined]) {
       it(`an Artillery file ${processor ? "with" : "without"} a processor uses its proxy and its pfx`, async (t) => {

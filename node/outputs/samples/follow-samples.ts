@@ -13,6 +13,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { vuSeries } from "../../core/summary/vu-gauges.ts";
+import { trustSystem } from "../../engine/base/system-trust.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { runTagsOf } from "../../metrics/samples/sample.ts";
 import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
@@ -47,6 +48,7 @@ export async function followSamples<L extends LoadedPlan>(
 ): Promise<Follower & { loaded: L }> {
   let warn = (text: string): void => warnAtOnce(text, io);
   const context = { plan: loaded.plan, io, warn: (text: string) => warn(text) };
+  trustSystem();
   const planned: PlannedOutput[] = [];
   for (const { name, argument } of named) planned.push((await MODULES[name]()).planOutput(argument, context));
   const files = [

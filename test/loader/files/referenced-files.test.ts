@@ -149,7 +149,7 @@ test("a template finds a column in another letter case, if only one fits", () =>
   assert.deepEqual(tableOf("Name,Age\nann,7\n").fields, ["name", "Age"]);
   assert.deepEqual(tableOf("Our customers\nNAME\nann\n").rows, [["ann"]]);
   assert.deepEqual(tableOf("Name,name\nann,bob\n").fields, ["Name", "name"]);
-  assert.throws(() => tableOf("Name,NAME\nann,bob\n"), /uses \{\{ name \}\}/);
+  assert.throws(() => tableOf("Name,NAME\nann,bob\n"), { code: "PLAN_INVALID" });
 });
 
 test("files beyond the limit are refused by their size, before any of them is read", () => {

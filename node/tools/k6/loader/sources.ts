@@ -4,6 +4,7 @@ import { isScriptFile } from "../../../common/script-file.ts";
 import { SCRIPT_OUTPUTS } from "../../../loader/options/source-options.ts";
 import type { Source } from "../../../loader/source.ts";
 import { SCRIPT_OPTIONS } from "../flags.ts";
+import { proxiesIn } from "../plan/proxy-rules.ts";
 import { isK6Archive } from "./archive-paths.ts";
 
 export const sources: readonly Source[] = [
@@ -13,19 +14,7 @@ export const sources: readonly Source[] = [
     options: [...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS],
     recognises: (input) => isScriptFile(input.name) || isK6Archive(input.head()),
     isArchive: isK6Archive,
-    // These are the rules of Go's ProxyFromEnvironment.
-    proxiesIn(env) {
-      const set = (name: string): string | undefined => [name, name.toLowerCase()].find((each) => env[each]);
-      const [http, https] = [set("HTTP_PROXY"), set("HTTPS_PROXY")];
-      return {
-        http,
-        https,
-        ws: http,
-        wss: https,
-        except: env["NO_PROXY"] || env["no_proxy"] || undefined,
-        loopback: false,
-      };
-    },
+    proxiesIn,
     module: () => import("./read.ts"),
   },
 ];

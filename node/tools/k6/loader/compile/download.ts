@@ -1,6 +1,9 @@
 // Downloads a module that a script imports by its URL.
 
 import { boundedBody } from "../../../../common/bounded-body.ts";
+import { proxiedSchemeOf } from "../../../../engine/base/proxy-choice.ts";
+import { trustSystem } from "../../../../engine/base/system-trust.ts";
+import { proxiesIn } from "../../plan/proxy-rules.ts";
 
 /** A larger limit lets a wrong URL take more memory and time before it is refused. */
 export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
@@ -17,8 +20,9 @@ export interface Download {
 /** Rejects with an error whose message completes the sentence "The module cannot be downloaded, because". */
 export async function download(url: string, timeoutMs = TIMEOUT_MS): Promise<Download> {
   const signal = AbortSignal.timeout(timeoutMs);
+  trustSystem();
   try {
-    const response = await fetch(url, { signal });
+    const response = await fetchAsK6(url, signal);
     if (!response.ok || (url.startsWith("https:") && !response.url.startsWith("https:"))) {
       await response.body?.cancel();
       throw new Error(response.ok ? "it redirects to a URL without TLS" : `the server answered ${response.status}`);
@@ -35,4 +39,18 @@ export async function download(url: string, timeoutMs = TIMEOUT_MS): Promise<Dow
     const reason = (error.cause as NodeJS.ErrnoException).code ?? error.cause.message;
     throw new Error(`its server cannot be reached (${reason})`, { cause: error });
   }
+}
+
+/** As in k6, the proxy variables apply to a download too. */
+async function fetchAsK6(url: string, signal: AbortSignal): Promise<Response> {
+  const variables = proxiesIn(process.env);
+  const scheme = proxiedSchemeOf(variables, new URL(url));
+  if (scheme === null) return fetch(url, { signal });
+  const [undici, { proxyUrlIn }] = await Promise.all([
+    import("undici"),
+    import("../../../../loader/proxy-variables.ts"),
+  ]);
+  const name = variables[scheme]!;
+  const dispatcher = new undici.ProxyAgent(proxyUrlIn(name, process.env[name]!).href);
+  return (await undici.fetch(url, { signal, dispatcher })) as unknown as Response;
 }

@@ -26,4 +26,10 @@ export default function () {
   const second = http.post(`${BASE}/echo`, '{"a":3}');
   show(second, new Tools().assigned(second));
   report(entries(http.get(BASE)).length);
+  // Nothing tells the compiler that these functions get a response.
+  for (const list of [Object.keys, Object.values, Object.entries]) report([post()].map((one) => list(one).length));
+  show(
+    post(),
+    [{}, post()].reduce((all, one) => Object.assign(all, one)),
+  );
 }
