@@ -11,6 +11,11 @@ export function betterOf(earlier: Summary | null, later: Summary): Summary {
   return earlier !== null && work(earlier) > work(later) ? earlier : later;
 }
 
+/** Returns true if a summary lacks agents whose results an earlier one had, as after a gather that timed out. */
+export function lacksAgents(summary: Summary, earlier: Summary | null): boolean {
+  return betterOf(earlier, summary) !== summary && summary.agents.reported < earlier!.agents.reported;
+}
+
 /**
  * Returns the summary of a run of which only the names are known. Writing it keeps the files of an earlier run from
  * being taken for the results of this one.
