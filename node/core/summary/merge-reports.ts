@@ -83,6 +83,7 @@ export function merge(
       ...(delivery?.series ?? []),
     ],
     declaredBy(plan),
+    toolOf(plan).format().tagsTrafficByIteration,
   );
   return {
     scenarios,

@@ -110,8 +110,10 @@ export class Readings {
   readonly #tables = new Map<string, SeriesTable<SeriesOf<Reading>>>();
   readonly #known = new Map<readonly SeriesKey[], Map<string, Reading | null>>();
   readonly #declared: DeclaredMetrics;
+  readonly #tagsTrafficByIteration: boolean;
 
-  constructor(series: readonly Series[], declared: DeclaredMetrics = new Map()) {
+  constructor(series: readonly Series[], declared: DeclaredMetrics = new Map(), tagsTrafficByIteration = false) {
+    this.#tagsTrafficByIteration = tagsTrafficByIteration;
     this.#declared = declared;
     const byType = Map.groupBy(series, ({ value }) => value.type);
     this.requests = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
@@ -165,7 +167,11 @@ export class Readings {
   read(metric: string, tags: Tags = {}): Reading | null {
     const presented = REQUEST_METRICS.get(metric);
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
-    const ofRequests = this.#once(metric, this.requests.select(this.#withCode(metric, tags)), (selected) => {
+    const isOfIterations = this.#tagsTrafficByIteration && (metric === "data_sent" || metric === "data_received");
+    const requests = isOfIterations
+      ? this.#requestsOfIterations(tags)
+      : this.requests.select(this.#withCode(metric, tags));
+    const ofRequests = this.#once(metric, requests, (selected) => {
       const found = ofProtocols(metric, selected);
       const reading = presented(found);
       const isMade = found.some(({ count, unanswered }) => count + unanswered > 0);
@@ -175,6 +181,18 @@ export class Readings {
     const added = this.#tables.get(metric)?.select(tags) ?? [];
     if (added.length === 0) return ofRequests;
     return sumOf(ofRequests === null ? added : [...added, { metric, tags: [], value: ofRequests }]);
+  }
+
+  /**
+   * Returns the requests of the iterations that have the tags. A request has those of its VU too, so it can be selected
+   * by them, but a tag that only requests have must select none. An iteration ends outside of all groups.
+   */
+  #requestsOfIterations({ group, ...tags }: Tags): RequestSeries {
+    const all = this.requests.select(tags);
+    const groupOf = (row: RequestRow): string => /^::(setup|teardown)(?=::|$)/.exec(tagOf(row, "group"))?.[0] ?? "";
+    const isByScenario = Object.keys(tags).every((name) => name === "scenario");
+    if (!isByScenario && this.read(this.sourceOf("iterations", tags), tags) === null) return [];
+    return group === undefined ? all : all.filter((row) => groupOf(row) === group);
   }
 
   /** In a script, as in k6, the `status` of a gRPC call is its code. */

@@ -3,4 +3,4 @@
 import { SCRIPT_PLAN } from "../../../plan/document/schema.ts";
 import type { Format } from "../../../plan/format.ts";
 
-export const format: Format = { schema: SCRIPT_PLAN, target: "none", isGenerated: true };
+export const format: Format = { schema: SCRIPT_PLAN, target: "none", isGenerated: true, tagsTrafficByIteration: true };

@@ -42,7 +42,9 @@ export class Scope {
     this.tags = table.setOf(reservedTags({ ...script.options.tags, ...own }));
     this.startAtMs = context.timing?.startAtMs ?? Date.now();
     this.failures = new StepFailures(series, scenario?.name ?? "", name, NO_EVALUATION);
-    const isSelected = table.needsAllTags("iterations") || table.needsAllTags("iteration_duration");
+    const isSelected = ["iterations", "iteration_duration", "data_sent", "data_received"].some((metric) =>
+      table.needsAllTags(metric),
+    );
     this.tagsIterations = isSelected && script.source.bundle.modules.includes("k6/execution");
     this.#untagged = table.setOf([]);
   }
