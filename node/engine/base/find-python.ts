@@ -39,7 +39,10 @@ function pythonOfCommand(path: string): string | undefined {
 }
 
 /** Returns the absolute path of the Python that runs locustfiles. @throws LoadswarmError CONFIG_INVALID */
-export function findPython(explicit: string | null | undefined, env: Variables): string {
+export function findPython(explicit: string | null | undefined, env: Variables, platform = process.platform): string {
+  // The adapter needs non-blocking pipes beyond the standard three, and the agent kills it by its process group.
+  if (platform === "win32")
+    throw new LoadswarmError("CONFIG_INVALID", "locustfiles cannot run on Windows", "Run loadswarm in WSL.");
   const named = explicit || env["LOADSWARM_PYTHON"];
   if (named) {
     const found = findProgram(named, env);

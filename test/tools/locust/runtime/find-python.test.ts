@@ -31,3 +31,7 @@ it("prefers the flag, the variable, the virtual environment, the Python of locus
   assert.equal(findPython("python3", env), join(root, "bin/python3"));
   assert.throws(() => findPython(root, env), /there is no Python at/);
 });
+
+it("refuses Windows, and points to WSL", () => {
+  assert.throws(() => findPython(process.execPath, {}, "win32"), { code: "CONFIG_INVALID", hint: /WSL/ });
+});
