@@ -5,6 +5,7 @@ import { COMMON } from "../../node/cli/args/common-options.ts";
 import { GROUPS, accepts, grouped } from "../../node/cli/args/groups.ts";
 import { defaultText, flagText, usageText } from "../../node/cli/args/help.ts";
 import { type CommandSpec, variableOf } from "../../node/cli/args/options.ts";
+import { TOOL_COMMANDS } from "../../node/cli/args/tool-commands.ts";
 import type { OptionSpec } from "../../node/loader/options/spec.ts";
 import { fillSections } from "./pages.ts";
 
@@ -17,6 +18,8 @@ const DESCRIBED_DEFAULT = / \(default(?<condition> for [^:]+)?: (?<value>.*)\)$/
 
 export function render(): string {
   const index = COMMANDS.map(([name, { summary }]) => `| [\`${name}\`](#loadswarm-${name}) | ${sentence(summary)} |`);
+  for (const [name, { summary }] of Object.entries(TOOL_COMMANDS))
+    index.push(`| [\`${name}\`](from-${name}.md) | ${sentence(summary)} |`);
   const groups = GROUPS.map((group) => {
     const [title, options] = group;
     const users = COMMANDS.filter(([, command]) => accepts(command, group)).map(([name]) => `\`${name}\``);
