@@ -256,11 +256,12 @@ export interface ForgottenRun {
   readonly endedMs: number;
 }
 
-export const HANDOVER_KINDS = ["transfer", "received", "backup", "stored"] as const;
+export const HANDOVER_KINDS = ["transfer", "received", "backup", "stored", "request"] as const;
 
 /**
  * A "transfer" gives its ranges to the receiver. A "backup" lists those that the receiver takes over if a view removes the
- * sender. "received" and "stored" acknowledge the two by their sequence.
+ * sender. "received" and "stored" acknowledge the two by their sequence. A "request" asks for as many iteration numbers
+ * as its range has, and needs protocol level 3.
  */
 export interface Handover {
   readonly run: RunId;

@@ -89,6 +89,7 @@ export class VusWork {
       if (atMs < fromMs || atMs >= toMs || vu >= vusAt(this.#executor, atMs)) continue;
       if (!owns(stripeAt(segments, startAtMs + atMs), vu)) continue;
       const number = table?.take() ?? this.#slot;
+      if (number < 0) table!.askForMore();
       this.#emptySinceMs = number < 0 ? Math.min(this.#emptySinceMs, atMs) : Number.POSITIVE_INFINITY;
       if (number < 0 && atMs < this.#emptySinceMs + NUMBER_WAIT_MS) continue;
       this.started++;

@@ -11,7 +11,7 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { levelOf } from "../view/levels.ts";
-import { Owners, takesHandovers } from "./owners.ts";
+import { Owners, takerLevelOf, takesHandovers } from "./owners.ts";
 import { RunHandover } from "./run-handover.ts";
 
 export interface Deps {
@@ -38,7 +38,7 @@ export class Handovers {
     if (!this.#hasRanges(run)) return null;
     const { membership, leavesAtMs } = this.#deps;
     const { view } = membership.agreement;
-    const handsOver = leavesAtMs() < endAtMs(run) && this.#hasTaker();
+    const handsOver = leavesAtMs() < endAtMs(run) && this.#hasTaker(takerLevelOf(run));
     const orders = this.#runs.get(run.spec.id)?.orders ?? [];
     return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
   }
@@ -49,7 +49,10 @@ export class Handovers {
     const isInTime = (untilMs: number): boolean => untilMs < endAtMs(run) + HANDOVER.lateMs;
     if (leavesAtMs() !== Number.POSITIVE_INFINITY) {
       const isAwaited = leavesAtMs() < endAtMs(run) || isInTime(membership.own().untilMs);
-      return { handsOver: isAwaited && run.control.stopAtMs === null && this.#hasTaker(), expectsUntilMs: 0 };
+      return {
+        handsOver: isAwaited && run.control.stopAtMs === null && this.#hasTaker(takerLevelOf(run)),
+        expectsUntilMs: 0,
+      };
     }
     let expectsUntilMs = 0;
     for (const { state, untilMs } of membership.members.all())
@@ -102,7 +105,7 @@ export class Handovers {
 
   /** Returns true if an agent that leaves has nothing more that another member could take. */
   isHandedOver(nowMs: number): boolean {
-    return !this.#hasTaker() || this.#underWay(nowMs).every((handover) => handover.isEmpty());
+    return !this.#hasTaker(HANDOVER.level) || this.#underWay(nowMs).every((handover) => handover.isEmpty());
   }
 
   #underWay(nowMs: number): RunHandover[] {
@@ -122,9 +125,11 @@ export class Handovers {
     return hasArrivals(run) || poolsOf(run.spec.plan).some((pool) => pool.isMovable);
   }
 
-  #hasTaker(): boolean {
+  #hasTaker(level: number): boolean {
     const { membership } = this.#deps;
-    return membership.agreement.view.ids.some((id) => id !== membership.own().id && takesHandovers(membership, id));
+    return membership.agreement.view.ids.some(
+      (id) => id !== membership.own().id && takesHandovers(membership, id, level),
+    );
   }
 
   #of(run: RunRecord): RunHandover {

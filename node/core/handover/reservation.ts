@@ -3,13 +3,13 @@
 // The agent reserves the rounds of the next seconds, and sends the backup all later ones. It neither begins nor gives away
 // a round that the backup may hold, until the backup has acknowledged a newer list without it.
 
-import { keyOf, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
+import { keyOf, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { MemberId } from "../records.ts";
+import type { MemberId, RunRecord } from "../records.ts";
 import { firstInHashOrder } from "../view/rings.ts";
-import { takesHandovers } from "./owners.ts";
+import { takerLevelOf, takesHandovers } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
@@ -27,6 +27,7 @@ export class Reservation {
   /** The engine must begin no round of a pool from its limit on. */
   limits: readonly number[];
   readonly #pools: readonly Pool[];
+  readonly #backupLevel: number;
   readonly #membership: Membership;
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   #pair: Pair | null = null;
@@ -40,12 +41,9 @@ export class Reservation {
   /** True if a report has arrived since the last list was sent. */
   #isStale = false;
 
-  constructor(
-    pools: readonly Pool[],
-    membership: Membership,
-    send: (to: MemberId, message: Omit<Handover, "run">) => void,
-  ) {
-    this.#pools = pools;
+  constructor(run: RunRecord, membership: Membership, send: (to: MemberId, message: Omit<Handover, "run">) => void) {
+    const pools = (this.#pools = poolsOf(run.spec.plan));
+    this.#backupLevel = takerLevelOf(run);
     this.#membership = membership;
     this.#send = send;
     this.limits = pools.map(() => NO_LIMIT);
@@ -147,7 +145,7 @@ export class Reservation {
     const membership = this.#membership;
     const { agreement, neighbours } = membership;
     const holder = membership.own().id;
-    const able = neighbours.filter((id) => takesHandovers(membership, id));
+    const able = neighbours.filter((id) => takesHandovers(membership, id, this.#backupLevel));
     // The sequence makes the choice differ after a backup that could not be reached.
     const [backup] = agreement.isMember() ? firstInHashOrder(`${holder} ${this.#sequence}`, able, 1) : [];
     return backup === undefined ? null : { holder, backup, lineage: agreement.lineage.id, view: agreement.view.number };

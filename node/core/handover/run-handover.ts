@@ -11,6 +11,7 @@ import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunRecord } from "../records.ts";
+import { Loans } from "./loans.ts";
 import type { Owners } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
 import { overlap, Reservation } from "./reservation.ts";
@@ -32,6 +33,7 @@ export class RunHandover {
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   readonly #reservation: Reservation;
+  readonly #loans: Loans;
   /** The engine had these ranges at its latest report, which is outdated until it has applied the order `#awaited`. */
   #held: readonly Range[] = [];
   #applied = 0;
@@ -49,11 +51,13 @@ export class RunHandover {
   /** This agent is the backup of these members. */
   readonly #backups = new Map<MemberId, Pair & { readonly message: Handover }>();
 
-  constructor({ spec }: RunRecord, membership: Membership, out: Outbox) {
+  constructor(run: RunRecord, membership: Membership, out: Outbox) {
+    const { spec } = run;
     this.#membership = membership;
     this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan)];
     this.#send = (to, message) => out.send(to, { handover: { run: spec.id, ...message } });
-    this.#reservation = new Reservation(poolsOf(spec.plan), membership, this.#send);
+    this.#reservation = new Reservation(run, membership, this.#send);
+    this.#loans = new Loans(this.#pools, membership, this.#send);
     this.#limits = this.#reservation.limits;
   }
 
@@ -83,6 +87,7 @@ export class RunHandover {
       this.#applied = Math.max(this.#applied, report.applied);
       this.orders = this.orders.filter(({ sequence }) => sequence > report.applied);
       this.#keep(report.released);
+      this.#loans.report(report);
       this.#reservation.measure(report, atMs, this.#startsMs(run));
       if (isLast) this.#loose = this.#loose.concat(this.orders.flatMap(({ add }) => add));
     }
@@ -96,12 +101,14 @@ export class RunHandover {
       return void (this.#transfers.get(sequence)?.to === from && this.#transfers.delete(sequence));
     if (kind === "stored") return this.#reservation.acknowledged(from, sequence);
     if (!ranges.every((range) => this.#isValid(range))) return;
+    if (kind === "request") return this.#order([], [], this.#loans.lend(from, ranges, this.#held));
     this.#followViews(nowMs);
     const reply = { sequence, view: 0, untilMs: 0, ranges: [] };
     if (kind === "transfer") {
       const id = `${from} ${sequence}`;
       if (!this.#received.has(id)) this.#loose = this.#loose.concat(ranges);
       this.#received.add(id);
+      this.#loans.received(ranges);
       return this.#send(from, { kind: "received", ...reply });
     }
     const { agreement } = this.#membership;
@@ -131,21 +138,28 @@ export class RunHandover {
     );
     // Late arrivals are made up after the end too. Agents that have finished would pass them to each other forever.
     const keepsLate = !this.isClosed || this.#membership.own().state === "left";
-    const isNeeded = (range: Range): boolean => (this.#isLate(range) ? keepsLate : nowMs < endsMs[range.pool]!);
+    const now = ownersAt(nowMs);
+    const isNeeded = (range: Range): boolean => {
+      if (this.#isLate(range)) return keepsLate;
+      // Borrowed numbers that are left cost only a gap.
+      const isLeftOver = !now.staysHere && this.#loans.isLoan(range) && this.#loans.borrowerOf(range) === null;
+      return nowMs < endsMs[range.pool]! && !isLeftOver;
+    };
     this.#held = this.#held.filter(isNeeded);
     this.#loose = this.#loose.filter(isNeeded);
     const isCurrent = this.#applied >= this.#awaited;
-    const destinationOf = this.#destinations(ownersAt(nowMs), ownersAt(nowMs + HANDOVER.earlyMs));
+    const destinationOf = this.#destinations(now, ownersAt(nowMs + HANDOVER.earlyMs));
     const moves = (range: Range): boolean => destinationOf(range) !== null;
     const moving = isCurrent ? this.#held.filter(moves) : [];
     if (isCurrent) {
-      const kept = keepsBackup ? this.#held.filter((range) => !moves(range)) : [];
+      const kept = keepsBackup ? this.#held.filter((range) => !moves(range) && !this.#loans.isLoan(range)) : [];
       const waiting = [...(keepsBackup ? moving : this.#held), ...this.#loose.filter(moves)];
       reservation.renew(
         kept,
         waiting.some((range) => reservation.covers(range)),
         nowMs,
       );
+      this.#loans.borrow([...this.#held, ...this.#loose], now, nowMs);
     }
     reservation.repeat(nowMs);
     const add = this.#route(destinationOf, isCurrent && isReady && !this.isClosed);
@@ -168,11 +182,17 @@ export class RunHandover {
    */
   #destinations(now: Owners, soon: Owners): (range: Range) => MemberId | null {
     const early = new Set<number>();
-    for (const { pool, vu } of [...this.#held, ...this.#loose]) {
+    for (const { pool, vu } of [...this.#held, ...this.#loose].filter((range) => !this.#loans.isLoan(range))) {
       const { kind } = this.#pools[pool]!;
       if ((kind === "numbers" || kind === "rows") && soon.destinationOf(vu) === null) early.add(pool);
     }
-    return ({ pool, vu }) => (early.has(pool) ? soon : now).destinationOf(vu);
+    return (range) => {
+      const { pool, vu } = range;
+      if (this.#loans.isLoan(range)) return this.#loans.borrowerOf(range);
+      // A VU that moves logs in again with its row, which is worth it only to save its iterations.
+      if (this.#pools[pool]!.hasVuRows === true && now.staysHere) return null;
+      return (early.has(pool) ? soon : now).destinationOf(vu);
+    };
   }
 
   /** Turns loose ranges into transfers, and returns those that the engine should get. It holds one range of each VU. */
@@ -198,14 +218,14 @@ export class RunHandover {
     return add;
   }
 
-  #order(release: readonly Range[], add: readonly Range[]): void {
+  #order(release: readonly Range[], add: readonly Range[], lend: readonly Range[] = []): void {
     const [before, { limits }] = [this.#limits, this.#reservation];
-    const changesRanges = release.length + add.length > 0;
+    const changesRanges = release.length + add.length + lend.length > 0;
     if (this.isClosed || (!changesRanges && limits.every((limit, pool) => limit === before[pool]))) return;
     this.#limits = limits;
     this.#hasNewOrders = true;
-    this.orders = [...this.orders, { sequence: ++this.#sequence, release, limits, add }];
-    const changesTables = release.length > 0 || add.some((range) => !this.#isLate(range));
+    this.orders = [...this.orders, { sequence: ++this.#sequence, release, lend, limits, add }];
+    const changesTables = release.length + lend.length > 0 || add.some((range) => !this.#isLate(range));
     if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 

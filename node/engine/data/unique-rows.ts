@@ -1,5 +1,6 @@
 // Hands out the rows of the `unique` tables that one scenario reads in one load thread, each at most once in the run.
 
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Ownership } from "../../plan/schedule/ownership.ts";
 import type { RangeTable } from "../../plan/schedule/range-table.ts";
 import { type RowRange, rowRangesOf } from "../../plan/schedule/row-ranges.ts";
@@ -8,7 +9,7 @@ import type { Plan } from "../../plan/types.ts";
 import { NO_ROW, RowSupply } from "./row-supply.ts";
 
 interface Source extends RowRange {
-  /** The supply is null if the iteration's number selects the row. Such numbers are unique and have no gaps. */
+  /** The supply is null if the number of the iteration, or of its VU, selects the row. Such numbers are unique and have no gaps. */
   readonly supply: RowSupply | null;
   /** The rows that were set aside for VUs before they started an iteration. */
   readonly held: Map<number, number>;
@@ -31,7 +32,7 @@ export class UniqueRows {
     for (const [name, { order }] of Object.entries(plan.data)) {
       const range = order === "unique" ? rowRangesOf(plan, name)[scenario]! : null;
       if (range === null) continue;
-      const isNumbered = !range.isPerVu && !hasVuTime(executor);
+      const isNumbered = range.isPerVu ? hasFixedIterations(executor) : !hasVuTime(executor);
       const table = tables.find(({ pool }) => pool.table === name);
       const supply = isNumbered ? null : new RowSupply(range.count, executor, ownership, nowMs, table);
       this.#sources.set(name, { ...range, supply, held: new Map() });
@@ -42,8 +43,8 @@ export class UniqueRows {
   take(table: string, number: number, vu: number): number {
     const source = this.#sources.get(table);
     if (source === undefined) return NO_ROW;
-    const { first, count, supply, held } = source;
-    const row = supply === null ? number : (held.get(vu) ?? supply.take());
+    const { first, count, supply, held, isPerVu } = source;
+    const row = supply === null ? (isPerVu ? vu : number) : (held.get(vu) ?? supply.take());
     held.delete(vu);
     if (row !== NO_ROW && row < count) return first + row;
     this.#starved.add(vu);

@@ -5,22 +5,23 @@ import type { RangeTable } from "../../plan/schedule/range-table.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
- * Scripts index their data with these numbers, so they count up from 0. They come from the agent's ranges. An agent that
- * gets none cannot know which numbers are free, and uses large ones.
+ * Scripts index their data with these numbers, so they count up from 0. They come from the agent's ranges, or are
+ * borrowed from another agent's. If no agent has any left, nobody knows which numbers are free, and large ones are used.
  */
 export class ScriptNumbers {
-  readonly #table: Pick<RangeTable, "take">;
+  readonly #table: Pick<RangeTable, "take" | "askForMore">;
   #next = -1;
   /** The swarm time since which the table has had no number, or Infinity. */
   #emptySinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(table: Pick<RangeTable, "take">) {
+  constructor(table: Pick<RangeTable, "take" | "askForMore">) {
     this.#table = table;
   }
 
   /** Returns true if a VU should wait, because numbers are probably on their way from another agent. */
   mustWait(nowMs: number): boolean {
     if (this.#next < 0) this.#next = this.#table.take();
+    if (this.#next < 0) this.#table.askForMore();
     this.#emptySinceMs = this.#next < 0 ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
     return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
   }

@@ -25,8 +25,10 @@ export interface Pool {
   readonly table?: string;
   readonly vus: number;
   readonly total: number;
-  /** If this is false, the ranges stay with the agent that had them at the start. */
+  /** If this is false, the ranges never go to another agent. */
   readonly isMovable: boolean;
+  /** True if a VU logs in with a row of a `unique` table. It takes that row along, and moves only if its agent goes. */
+  readonly hasVuRows?: boolean;
 }
 
 /** The rounds from <= r < to of one VU. `pool` is an index into `poolsOf`. */
@@ -42,6 +44,8 @@ export interface Order {
   readonly sequence: number;
   /** The engine gives back whatever it has left of these VUs. */
   readonly release: readonly Pick<Range, "pool" | "vu">[];
+  /** The engine gives back the next rounds of these VUs, as many as the range is long, and keeps the rest. */
+  readonly lend?: readonly Range[];
   /** For each pool, the first round that may not begin. It is Infinity if there is no limit. */
   readonly limits: readonly number[];
   readonly add: readonly Range[];
@@ -73,7 +77,7 @@ export interface RangeReport {
   readonly held: readonly Range[];
   /** Each range is listed here once, after which the engine knows nothing of it. */
   readonly released: readonly Range[];
-  /** For each pool, whether a thread has run into its limit. */
+  /** For each pool, whether a thread has run into its limit or has no numbers left. */
   readonly isLimited: readonly boolean[];
   /** True if the engine is done, unless it gets more iterations. */
   readonly isIdle: boolean;
@@ -95,9 +99,8 @@ export function poolsOf(plan: Plan): readonly Pool[] {
 function poolsOfScenario(plan: Plan, { executor, exec, vuTables = [] }: Scenario, scenario: number): Pool[] {
   const vus = plannedVus(executor);
   if (hasFixedIterations(executor)) {
-    // A VU that moves runs `vuSetup` again, and a table that is read only there has no second row for it.
-    const isMovable = !vuTables.some((table) => plan.data[table]?.order === "unique");
-    return [{ kind: "iterations", scenario, vus, total: iterationsDue(executor), isMovable }];
+    const hasVuRows = vuTables.some((table) => plan.data[table]?.order === "unique");
+    return [{ kind: "iterations", scenario, vus, total: iterationsDue(executor), isMovable: true, hasVuRows }];
   }
   if (!hasVuTime(executor) || vus === 0) return [];
   if (exec !== undefined) return [{ kind: "numbers", scenario, vus, total: MAX_SCRIPT_NUMBER, isMovable: true }];

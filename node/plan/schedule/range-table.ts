@@ -41,7 +41,7 @@ export class RangeTable {
   #version = 0;
   readonly #onLimited: () => void;
 
-  /** `onLimited` is called by the first thread that runs into a limit. */
+  /** `onLimited` is called when the core needs a report at once. */
   constructor(pool: Pool, memory: SharedArrayBuffer, onLimited = (): void => {}) {
     const { vus } = pool;
     this.pool = pool;
@@ -92,6 +92,8 @@ export class RangeTable {
     for (let vu = walk.seek(0); vu < vus; vu = walk.next())
       this.#store(vu, 0, Math.max(0, Math.ceil((total - vu) / vus)), thread);
     Atomics.add(this.#words, VERSION, 1);
+    // A crash loses all of the iterations until the core has heard of them and has told its backup.
+    if (this.pool.kind === "iterations" && this.isInSwarm) this.#onLimited();
   }
 
   /** Returns false, and changes nothing, if the VU still has rounds here. */
@@ -99,7 +101,20 @@ export class RangeTable {
     if (this.left(vu) > 0) return false;
     this.#store(vu, from, to, thread);
     Atomics.add(this.#words, VERSION, 1);
+    Atomics.store(this.#words, IS_LIMITED, 0);
     return true;
+  }
+
+  /** Removes the next `count` rounds of a VU that has more than those, and returns them or null. */
+  lend(vu: number, count: number): Pick<Range, "from" | "to"> | null {
+    if (this.left(vu) <= 2 * count) return null;
+    const from = Number(Atomics.add(this.#next, vu, BigInt(count)));
+    return { from, to: from + count };
+  }
+
+  /** Tells the core that a thread needs rounds. Only the first thread does, until the limit or the ranges change. */
+  askForMore(): void {
+    if (Atomics.exchange(this.#words, IS_LIMITED, 1) === 0) this.#onLimited();
   }
 
   /** Removes a VU, and returns the rounds that it had left or null. */
@@ -187,7 +202,7 @@ export class RangeTable {
   }
 
   #limited(): number {
-    if (Atomics.exchange(this.#words, IS_LIMITED, 1) === 0) this.#onLimited();
+    this.askForMore();
     return LIMITED;
   }
 

@@ -31,14 +31,18 @@ export class RunRanges {
   apply(ranges: RangeOrders): boolean {
     for (const table of this.tables) table.follow(ranges);
     let isAwaited = false;
-    for (const { sequence, release, limits, add } of ranges.orders) {
+    for (const { sequence, release, lend = [], limits, add } of ranges.orders) {
       if (sequence <= this.#applied) continue;
       this.#applied = sequence;
       for (const { pool, vu } of release) this.#release(pool, vu);
+      for (const { pool, vu, from, to } of lend) {
+        const rounds = this.tables[pool]!.lend(vu, to - from);
+        if (rounds !== null) this.#released.push({ pool, vu, ...rounds });
+      }
       const isLowered = limits.some((limit, pool) => limit < (this.#limits[pool] ?? Number.POSITIVE_INFINITY));
       this.#limits = limits;
       limits.forEach((limit, pool) => this.tables[pool]!.setLimit(limit));
-      isAwaited ||= isLowered || release.length > 0;
+      isAwaited ||= isLowered || release.length + lend.length > 0;
       for (const range of add) {
         const table = this.tables[range.pool];
         if (table === undefined) this.#late.push(range);

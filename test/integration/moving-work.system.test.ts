@@ -1,0 +1,97 @@
+// Tests with real agents that iterations, rows and iteration numbers get to the agents that need them, each once.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { after, before, beforeEach, describe, it } from "node:test";
+import { Swarm } from "../chaos/disturb/swarm.ts";
+import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { MAIN } from "../support/program.ts";
+import { until } from "../support/until.ts";
+
+describe("work that moves between four agents", () => {
+  const swarm = new Swarm(MAIN);
+  const paths = [];
+  const server = createServer((request, response) => {
+    paths.push(request.url.split("/").slice(1));
+    response.end();
+  });
+  const target = () => `http://127.0.0.1:${server.address().port}`;
+
+  async function publish(name, content) {
+    const file = join(temporaryFolder(), name);
+    writeFileSync(
+      file,
+      typeof content === "string" ? content : JSON.stringify({ name: name.split(".")[0], ...content }),
+    );
+    const { code, stdout, stderr } = await loadswarm("publish", file, "--to", swarm.agents[0].api, "--json", "-");
+    assert.match(stdout, /^\{/, stderr);
+    return { code, summary: JSON.parse(stdout) };
+  }
+
+  before(() => once(server.listen(0, "127.0.0.1"), "listening"));
+  beforeEach(() => {
+    paths.length = 0;
+    return swarm.restore(1);
+  });
+  after(() => {
+    swarm.kill();
+    server.close().closeAllConnections();
+  });
+
+  it("a script that is scaled far beyond its one VU gets small numbers on every agent", async () => {
+    const published = publish(
+      "scaled.js",
+      `import { sleep } from "k6";
+       import exec from "k6/execution";
+       import http from "k6/http";
+       export const options = { vus: 1, duration: "7s" };
+       export default function () {
+         http.get(\`${target()}/\${exec.scenario.iterationInTest}/\${exec.vu.idInTest}\`, { tags: { name: "one" } });
+         sleep(0.1);
+       }`,
+    );
+    await until("the load has begun", () => paths.length > 0);
+    const [{ run }] = (await (await fetch(`${swarm.agents[0].api}/api/v1/runs`)).json()).runs;
+    await loadswarm("scale", run, "--vus", "20", "--to", swarm.agents[0].api);
+    await published;
+    const numbers = paths.map(([number]) => Number(number));
+    assert.equal(new Set(paths.map(([, vu]) => vu)).size, 20);
+    assert.equal(new Set(numbers).size, numbers.length);
+    assert.ok(Math.max(...numbers) < 3 * numbers.length + 200, `${Math.max(...numbers)} of ${numbers.length}`);
+  });
+
+  it("the VUs of a leaver take their unique rows along and finish their iterations", async () => {
+    const only = {
+      executor: "per-vu-iterations",
+      vus: 12,
+      iterations: 50,
+      vuSetup: [{ get: "/login/{{ user }}/{{ vu }}", name: "login" }],
+      flow: [{ get: "/work/{{ iterationInTest }}", name: "work" }, { think: "100ms" }],
+    };
+    const users = { fields: ["user"], rows: Array.from({ length: 12 }, (_, i) => [i]), order: "unique" };
+    const published = publish("logins.json", { target: target(), data: { users }, scenarios: { only } });
+    await until("the load has begun", () => paths.length > 0);
+    swarm.agents[1].process.kill("SIGTERM");
+    const { code } = await published;
+    const [logins, work] = ["login", "work"].map((kind) => paths.filter(([first]) => first === kind));
+    assert.deepEqual([code, work.length, new Set(work.map(String)).size], [0, 600, 600]);
+    assert.ok(logins.length > 12, "a VU has moved");
+    assert.deepEqual([new Set(logins.map(([, user]) => user)).size, new Set(logins.map(String)).size], [12, 12]);
+  });
+
+  it("a crash in the first second of fixed iterations loses only those that the agent had reserved", async () => {
+    const flow = [{ get: "/{{ iterationInTest }}", name: "work" }, { think: "100ms" }];
+    const only = { executor: "per-vu-iterations", vus: 12, iterations: 80, flow };
+    const published = publish("crash.json", { target: target(), scenarios: { only } });
+    await until("every VU has done five iterations", () => paths.length >= 60);
+    swarm.signal(swarm.agents[1], "SIGKILL");
+    const { summary } = await published;
+    assert.equal(new Set(paths.map(String)).size, paths.length);
+    // The agent had at least two VUs, with 75 iterations left each.
+    assert.ok(960 - paths.length < 140, `${960 - paths.length} are missing`);
+    assert.equal(summary.iterations.started + summary.iterations.lost, 960);
+  });
+});
