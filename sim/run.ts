@@ -329,6 +329,7 @@ class Run {
 /** These guarantees are checked in every scenario, unless the scenario sets another bound for them. */
 const ALWAYS: readonly Guarantee[] = [
   { name: "never more", atMost: 1.05 },
+  { name: "never twice" },
   { name: "no forks" },
   { name: "one view", withinMs: 15_000 },
   { name: "answers", withinMs: 2000 },

@@ -25,6 +25,7 @@ export function keyOf({ scenario, agents, seed }: Job): string {
 
 export const COLUMNS: readonly GuaranteeName[] = [
   "never more",
+  "never twice",
   "once again",
   "takes over",
   "recovers",

@@ -78,13 +78,6 @@ export const UNSTABLE_MS = 400;
  */
 export const OPENING_ROUNDS = 4;
 
-/**
- * This fraction of the rate may briefly be generated twice, so that members need not wait for the lease of a small
- * share to end. Together with clock skew worth 2 % of a share, it stays within the 5 % that the "never more" guarantee
- * allows.
- */
-export const EXCESS = 0.03;
-
 /** A member that sends nothing for this long is suspected. An active member sends a keepalive at least every 500 ms. */
 export const SILENT_MS = 1250;
 /**

@@ -6,7 +6,7 @@ import { curveOf, type RateCurve } from "../../node/plan/schedule/curve.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { type BacklogSchedule, LATE_LIMIT_MS, LateBacklog } from "../../node/plan/schedule/late-backlog.ts";
 import { arrivalOfRange, rangeOfArrival } from "../../node/plan/schedule/late-pools.ts";
-import { type Lease, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
+import { awaitsRenewal, type Lease, skippedUntilMs, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
 import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { withRates } from "../../node/plan/schedule/scaling.ts";
 import { type Arrival, type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
@@ -103,8 +103,10 @@ export class SimulatedEngine {
     if (assignment.factors !== work.assignment.factors) work.curve = curveUnder(assignment);
     work.assignment = assignment;
     work.changesAtMs = Number.NEGATIVE_INFINITY;
-    work.arrivals?.retarget(assignment.segments, nowMs, work.curve);
+    work.arrivals?.retarget(assignment.segments, work.curve);
     work.backlog.retarget(scheduleOf(assignment));
+    // Arrivals that the update has made overdue start now at the earliest.
+    this.#take(work, localMs, localMs);
   }
 
   #adoptLate(work: Work, nowMs: number): void {
@@ -121,11 +123,19 @@ export class SimulatedEngine {
     const before = this.#lease;
     const isRenewal = localMs <= Math.min(before.untilMs, untilMs) && this.#ceiling === Number.POSITIVE_INFINITY;
     if (!isRenewal) this.run(localMs);
-    const hadLapsed = localMs > before.untilMs && untilMs > localMs;
-    const gap = hadLapsed
-      ? { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs, shareKeptSinceMs }
-      : null;
-    this.#lease = { ...before, ...gap, untilMs };
+    if (localMs <= before.untilMs)
+      return void (this.#lease = {
+        ...before,
+        untilMs: untilMs === Number.NEGATIVE_INFINITY ? localMs - 0.001 : untilMs,
+      });
+    if (untilMs <= localMs) return;
+    const gap = { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs };
+    this.#lease = { ...gap, shareKeptSinceMs, untilMs };
+    for (const work of this.#work.values()) {
+      if (work.assignment.ignoresLease === true) continue;
+      work.arrivals?.skipUntil(skippedUntilMs(this.#lease) + this.#offsetMs);
+      this.#take(work, localMs, localMs);
+    }
   }
 
   /** Sets the offset from local time to swarm time. */
@@ -138,7 +148,7 @@ export class SimulatedEngine {
     for (const work of this.#work.values()) {
       work.changesAtMs = Number.NEGATIVE_INFINITY;
       // Arrivals in the interval that the clock step skipped were never due on this agent.
-      if (isStep) work.arrivals?.retarget(work.assignment.segments, localMs + offsetMs);
+      if (isStep) work.arrivals?.skipUntil(localMs + offsetMs);
     }
   }
 
@@ -202,8 +212,8 @@ export class SimulatedEngine {
       const { assignment } = work;
       if (work.done || (nowMs < assignment.startAtMs && !work.hasEnded)) continue;
       if (work.arrivals === null) this.#estimate(work, localMs);
-      work.done =
-        work.hasEnded || (nowMs >= Math.max(assignment.endAtMs, work.backlog.openUntilMs) && work.backlog.size === 0);
+      const isWaiting = work.backlog.size > 0 || (work.arrivals?.peek()?.atMs ?? Infinity) < assignment.endAtMs;
+      work.done = work.hasEnded || (nowMs >= Math.max(assignment.endAtMs, work.backlog.openUntilMs) && !isWaiting);
       work.sequence++;
       const { sequence, done, madeUp } = work;
       const [started, late] = [Math.round(work.started), Math.round(work.late)];
@@ -338,9 +348,10 @@ export class SimulatedEngine {
     for (;;) {
       const arrival = arrivals.peek();
       if (arrival === null || arrival.atMs >= assignment.endAtMs || arrival.atMs > nowMs) break;
+      if (arrival.atMs > leaseMs && awaitsRenewal(this.#lease, localMs)) break;
       if (arrival.atMs > fromMs) this.#makeUp(work, arrival.atMs, leaseMs);
       arrivals.advance();
-      // An arrival that is due after the lease has ended belongs to another agent.
+      // An arrival that is due long after the lease has ended may belong to another agent.
       if (arrival.atMs > leaseMs) continue;
       const sentMs = Math.max(arrival.atMs, fromMs);
       if (!this.#hasCapacity(work)) work.late++;

@@ -82,6 +82,11 @@ type Check<P extends GuaranteeName> = (
 
 const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
   "never more": neverMore,
+  "never twice": ({ isExcepted }, { target }) => {
+    if (target === null) return NOT_COUNTED;
+    const detail = `${target.duplicates} sent twice`;
+    return isExcepted ? { ...NOT_COUNTED, detail } : none(target.duplicates, detail);
+  },
   "once again": onceAgain,
   "takes over": takesOver,
   recovers,

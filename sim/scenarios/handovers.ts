@@ -27,6 +27,31 @@ function fixed(name: string, what: string, timeline: readonly Planned[], missing
 }
 
 export const HANDOVERS: readonly Scenario[] = [
+  {
+    name: "stall-then-leave",
+    description: "all agents are paused for 0.7 s and one leaves right afterwards, twice",
+    minAgents: 4,
+    seconds: 30,
+    loadS: 16,
+    gracefulStopS: 10,
+    timeline: [2, 8.3].flatMap((atS): Planned[] => [
+      { atS, fault: { kind: "pause", who: "all", forS: [0.6, 0.7] } },
+      { atS: [atS + 0.7, atS + 0.9], fault: { kind: "leave", who: { count: 1 } } },
+    ]),
+    guarantees: [{ name: "conserves" }],
+  },
+  {
+    name: "leave-and-stall",
+    description: "an agent leaves, and another is paused for 1-3 s before it learns of that",
+    minAgents: 4,
+    seconds: 24,
+    gracefulStopS: 2,
+    timeline: [2, 10].flatMap((atS): Planned[] => [
+      { atS, fault: { kind: "leave", who: { count: 1 } } },
+      { atS: [atS, atS + 0.6], fault: { kind: "pause", who: { count: 1 }, forS: [1, 3] } },
+    ]),
+    guarantees: [],
+  },
   fixed("leave", "half of the agents leave", [{ atS: [2, 5], fault: { kind: "leave", who: { part: 0.5 } } }], 0),
   {
     ...fixed("rolling-restart", "every agent is replaced, and each VU has its own", ROLLING, 0),

@@ -133,6 +133,7 @@ export const NETWORK: readonly Scenario[] = [
     guarantees: [
       // Until the swarms meet, neither can know that the other offers the same load.
       { name: "never more", atMost: 2.1 },
+      { name: "never twice", isExcepted: true },
       { name: "once again", after: "merge", withinMs: 10_000 },
       takesOver("merge", 10_000),
       NO_FALSE_STOPS,

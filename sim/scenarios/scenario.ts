@@ -74,6 +74,8 @@ export interface Planned {
 export type Guarantee =
   /** No second has more than `atMost` times the rate. This is always checked, and a scenario may set another bound. */
   | { readonly name: "never more"; readonly atMost: number }
+  /** No iteration reaches the target twice. This is always checked, except where two swarms have started the same run. */
+  | { readonly name: "never twice"; readonly isExcepted?: true }
   /** Within `withinMs` of the event `after`, two swarms that started the same run offer its rate only once. */
   | { readonly name: "once again"; readonly after: MarkKind; readonly withinMs: number }
   /**

@@ -21,7 +21,8 @@ import { Heartbeats } from "./lease/heartbeats.ts";
 import { IdleMode, slackOf } from "./lease/idle-mode.ts";
 import { Lease } from "./lease/lease.ts";
 import { Liveness } from "./lease/liveness.ts";
-import { Timeline } from "./lease/timeline.ts";
+import { stripeOfShare } from "./lease/share.ts";
+import { type Step, Timeline } from "./lease/timeline.ts";
 
 /** This shared empty list stands in for an absent list of a frame, which avoids an allocation for each one. */
 const EMPTY_LIST: readonly never[] = [];
@@ -89,6 +90,11 @@ export class Agreement {
 
   get view(): AgreedView {
     return this.chain.current;
+  }
+
+  /** This is the newest window in which a quorum has renewed this agent's lease. */
+  get majorityWindow(): number {
+    return this.#lease.majorityWindow;
   }
 
   isMember(): boolean {
@@ -168,22 +174,21 @@ export class Agreement {
 
   /** Returns the width of this agent's stripe at the given swarm time, or 0 if it has no share. */
   widthAt(nowMs: number): number {
-    return this.#timeline.at(nowMs)?.stripeOf(this.#self).width ?? 0;
+    return stripeOfShare(this.#self, this.#timeline.at(nowMs)).width;
   }
 
-  /**
-   * Returns the view that determines this agent's share at the given time, or null if it has not followed a view yet.
-   */
+  /** Returns the newest view in effect that this agent does not wait to grow into, or null if there is none yet. */
   followed(nowMs: number): AgreedView | null {
-    return this.#timeline.at(nowMs);
+    return this.#timeline.at(nowMs).followed;
   }
 
-  /** Returns since when this agent has followed the newest view in effect, or Infinity if it does not follow it yet. */
-  shareKeptSinceMs(nowMs: number): number {
-    const window = windowOf(nowMs);
-    const inEffect = this.chain.all().findLast(({ fromWindow }) => fromWindow <= window);
-    const { view, fromMs } = this.#timeline.stepAt(nowMs);
-    return view === inEffect ? fromMs : Number.POSITIVE_INFINITY;
+  /** Returns since when no other member can have taken over a part of what the segments give this agent. */
+  shareKeptSinceMs(): number {
+    return this.#timeline.keptSinceMs;
+  }
+
+  steps(): readonly Step[] {
+    return this.#timeline.steps;
   }
 
   segments(): Segment[] {
@@ -276,11 +281,9 @@ export class Agreement {
     if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#sendHeartbeat();
     this.#isStale = false;
     this.#decide(window, nowMs);
-    // Shares can only grow at the start of a window, so the barrier is evaluated for the next window.
+    // Leases end at the start of a window, so the barrier is evaluated for the next window.
     this.#handoffBarrier.observe(window + 1, nowMs);
-    const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) =>
-      this.#handoffBarrier.isAllowed(view, at),
-    );
+    const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#handoffBarrier.holders(view, at));
     this.#nextTurnMs = Math.min(
       this.#heartbeatDebounce.dueMs(),
       this.idleMode.nextHeartbeatMs(nowMs),
@@ -363,7 +366,7 @@ export class Agreement {
 
   /** Returns true if the swarm must not go idle, because a view change is pending or there are signs of a failure. */
   #mustStayActive(window: number, nowMs: number): boolean {
-    if (!this.isMember() || !this.#proposer.wantsNoChange() || this.#timeline.at(nowMs) !== this.view) return true;
+    if (!this.isMember() || !this.#proposer.wantsNoChange() || this.followed(nowMs) !== this.view) return true;
     return (
       this.#lease.isShort(window) || !isEmpty(this.#suspicions.excluded()) || !this.#lease.hasRecentMajority(window)
     );

@@ -1,14 +1,14 @@
 // Spreads run records through the swarm, assigns this agent's share of each run to its load engine, and renews the
 // engine's lease.
 
-import type { Segment } from "../../plan/schedule/schedule.ts";
+import { type Segment, withLaterGains } from "../../plan/schedule/schedule.ts";
 import type { Frame } from "../frame.ts";
 import type { TimeSync } from "../gossip/time-sync.ts";
 import { Handovers } from "../handover/handovers.ts";
-import { DRAIN_GRACE_MS, LEASE_STEP_MS } from "../limits.ts";
+import { DRAIN_GRACE_MS, LEASE_RENEWAL_MS, LEASE_STEP_MS, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId, RunRecord } from "../records.ts";
+import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -23,6 +23,11 @@ export class Assignments {
   readonly #segmentsOf: (run: RunRecord) => Segment[] | null;
   /** This is the end of the lease last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
+  /** The lease was last checked at this swarm time, and its renewal needs a quorum of heartbeats from this window on. */
+  #checkedMs = Number.POSITIVE_INFINITY;
+  #neededWindow = Number.NEGATIVE_INFINITY;
+  /** An engine that has begun a run keeps its start, even if an earlier one wins later. These are the starts that it has. */
+  readonly #startsMs = new Map<RunId, number>();
 
   /** `segmentsOf` returns this agent's share of a run, or null while it is not ready for the run. */
   constructor(
@@ -55,6 +60,7 @@ export class Assignments {
       const known = this.#runs.get(record.spec.id);
       const merged = this.#runs.merge(record, nowMs);
       if (merged === null) continue;
+      if (nowMs < (this.#startsMs.get(record.spec.id) ?? nowMs)) this.#startsMs.delete(record.spec.id);
       changed.push(merged);
       // The sender lacks the stop or has another time for it. It needs a direct reply, because the forwarding below
       // skips the sender.
@@ -101,6 +107,7 @@ export class Assignments {
    * the grace period of iterations that are still finishing.
    */
   assignAll(nowMs: number): void {
+    for (const id of this.#startsMs.keys()) if (this.#runs.get(id) === undefined) this.#startsMs.delete(id);
     const isLeaving = this.#leaving.atMs() !== Number.POSITIVE_INFINITY;
     for (const run of this.#runs.all())
       if (isActive(run, nowMs) || (isLeaving && isEnding(run, nowMs))) this.#assign(run);
@@ -132,18 +139,27 @@ export class Assignments {
     const until = knowsTime
       ? Math.max(agreement.leaseUntilMs(nowMs), this.#leaving.drainsUntilMs(nowMs))
       : Number.NEGATIVE_INFINITY;
+    // After a stall, a change of the rate may wait in frames that are still unread. Recent heartbeats come behind it.
+    const hasStalled = nowMs > this.#checkedMs + LEASE_RENEWAL_MS;
+    this.#neededWindow = Math.min(windowOf(nowMs) - 1, hasStalled ? Number.POSITIVE_INFINITY : this.#neededWindow);
+    this.#checkedMs = nowMs;
+    const isBehind = Number.isFinite(until) && agreement.isMember() && agreement.majorityWindow < this.#neededWindow;
     const untilMs = Number.isFinite(until) ? time.localMs(until) : until;
-    if (untilMs === this.#leaseMs || (untilMs > this.#leaseMs && untilMs < this.#leaseMs + LEASE_STEP_MS)) return;
+    if (untilMs === this.#leaseMs) return;
+    if (untilMs > this.#leaseMs && (isBehind || untilMs < this.#leaseMs + LEASE_STEP_MS)) return;
     this.#leaseMs = untilMs;
-    this.#out.push({ kind: "lease", untilMs, shareKeptSinceMs: time.localMs(agreement.shareKeptSinceMs(nowMs)) });
+    this.#out.push({ kind: "lease", untilMs, shareKeptSinceMs: time.localMs(agreement.shareKeptSinceMs()) });
   }
 
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {
     const { startAtMs, stopAtMs, lineage, scaling, abort, setup } = run.control;
     const { agreement } = this.#membership;
     if (startAtMs === null || lineage !== agreement.lineage.id) return;
-    const segments = this.#segmentsOf(run);
-    if (segments === null) return;
+    const own = this.#segmentsOf(run);
+    if (own === null) return;
+    // An engine with a later start reaches each arrival later than the others, who may have sent it before a share moved.
+    const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
+    const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;
     const leftAtMs = this.#leaving.atMs();
     const endMs = Math.min(endAtMs(run), leftAtMs, untilMs);
     // As in k6, `test.abort()` interrupts the iterations in flight.

@@ -4,7 +4,8 @@
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
-import { EXCESS, PAST_SHARES_MS, RETURN_LEAD_MS, startOf } from "../limits.ts";
+import { type StripeIn, stripeOfShare } from "../agreement/lease/share.ts";
+import { PAST_SHARES_MS } from "../limits.ts";
 import type { Absence, MemberId } from "../records.ts";
 import type { AgreedView } from "../view/view.ts";
 
@@ -15,58 +16,35 @@ export function segmentsWithout(
   absences: readonly Absence[],
   self: MemberId,
   readyFromMs: number,
-  agreement: Pick<Agreement, "segments" | "followed" | "chain">,
+  agreement: Pick<Agreement, "segments" | "steps">,
   nowMs: number,
 ): Segment[] {
   const plain = agreement.segments();
   const firstMs = Math.max(plain[0]!.fromMs, nowMs - PAST_SHARES_MS);
   if (absences.length === 0 && readyFromMs <= firstMs) return plain;
-  const views = agreement.chain.all();
+  const steps = agreement.steps();
   const instants = [
     readyFromMs,
     ...plain.map(({ fromMs }) => fromMs),
     ...absences.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]),
-    ...views.flatMap(({ fromWindow }) => [startOf(fromWindow), startOf(fromWindow) + RETURN_LEAD_MS]),
   ].filter((atMs) => atMs > firstMs && atMs < Number.POSITIVE_INFINITY);
   const segments: Segment[] = [];
   for (const fromMs of [firstMs, ...new Set(instants.sort((a, b) => a - b))]) {
-    const followed = fromMs < readyFromMs ? null : agreement.followed(fromMs);
+    const step = steps.findLast((one) => one.fromMs <= fromMs) ?? steps[0]!;
     const absent = new Set(
       absences.filter((one) => one.fromMs <= fromMs && fromMs < one.untilMs).map((one) => one.member),
     );
-    const stripe = followed === null ? EMPTY_STRIPE : safeStripe(self, followed, views, absent, fromMs);
+    const stripe = fromMs < readyFromMs ? EMPTY_STRIPE : stripeOfShare(self, step, stripesWithout(absent));
     const last = segments.at(-1)?.stripe;
     if (stripe.low !== last?.low || stripe.width !== last.width) segments.push({ fromMs, stripe });
   }
   return segments;
 }
 
-/**
- * Returns the stripe under the followed view, or a narrower one while that could overlap another member's. The
- * agreement orders the shrinking and growing of plain shares, and a view that also changes the absent members' weight
- * may move a share of the run the other way. Such a share shrinks as soon as the view is in effect, and grows only after
- * a whole lease.
- */
-function safeStripe(
-  self: MemberId,
-  followed: AgreedView,
-  views: readonly AgreedView[],
-  absent: ReadonlySet<MemberId>,
-  atMs: number,
-): Stripe {
-  if (absent.size === 0) return followed.stripeOf(self);
-  const stripeIn = (view: AgreedView): Stripe =>
-    cut(view.members.map(({ id, weight }) => (absent.has(id) ? 0 : weight)))[view.positionOf(self)] ?? EMPTY_STRIPE;
-  const grows = (from: Stripe, to: Stripe): boolean => to.width > from.width * (1 + EXCESS);
-  const candidates = [stripeIn(followed)];
-  views.forEach((view, i) => {
-    const [sinceMs, before] = [atMs - startOf(view.fromWindow), views[i - 1]];
-    if (sinceMs < 0) return;
-    if (view.number > followed.number) candidates.push(stripeIn(view));
-    else if (before !== undefined && sinceMs < RETURN_LEAD_MS && !grows(before.stripeOf(self), view.stripeOf(self))) {
-      const old = stripeIn(before);
-      if (grows(old, stripeIn(view))) candidates.push(old);
-    }
-  });
-  return candidates.reduce((narrowest, one) => (one.width < narrowest.width ? one : narrowest));
+function stripesWithout(absent: ReadonlySet<MemberId>): StripeIn {
+  const byView = new Map<AgreedView, readonly Stripe[]>();
+  return (view, member) => {
+    if (!byView.has(view)) byView.set(view, cut(view.members.map(({ id, weight }) => (absent.has(id) ? 0 : weight))));
+    return byView.get(view)![view.positionOf(member)] ?? EMPTY_STRIPE;
+  };
 }

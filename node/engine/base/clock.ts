@@ -122,7 +122,8 @@ export class SharedClock {
     const beforeMs = this.#numbers[slot + UNTIL]!;
     const nowMs = this.localMs();
     if (nowMs <= beforeMs) {
-      this.#numbers[slot + UNTIL] = untilMs;
+      // A lease that is revoked ends now, so that the gap which follows has a length.
+      this.#numbers[slot + UNTIL] = untilMs === Number.NEGATIVE_INFINITY ? nowMs : untilMs;
       return;
     }
     // The lease has lapsed. A late renewal does not reclaim the arrivals that fell due since the lapse.

@@ -3,7 +3,7 @@
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog } from "../../plan/schedule/late-backlog.ts";
-import type { Lease } from "../../plan/schedule/lease.ts";
+import { awaitsRenewal, type Lease, skippedUntilMs } from "../../plan/schedule/lease.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
 import { RoundRobinWalk } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
@@ -49,12 +49,12 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   /** True if the backlog may have arrivals whose connections belong to another worker. */
   #mayHaveMoved = false;
   #nowMs = 0;
-  #highestK = -1;
   /** The monotonic time of swarm time 0 when it was last checked, and the swarm time after its latest step forward. */
   #epochMs: number;
   #steppedToMs = Number.NEGATIVE_INFINITY;
-  /** The lease generation whose gap has already been handled. */
+  /** The lease generation whose gap has already been handled, and when that lease was last seen to end. */
   #generation = 0;
+  #leasedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
     this.#vus.release(iteration.vu);
     const { arena, scenario, clock, gate } = this.#options;
@@ -73,7 +73,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       slots: () => this.#slots,
       hasVuFor: (k) =>
         this.#vus instanceof VuRoundRobin ? this.#vus.isFreeFor(k) : options.inFlight.size < this.#slots,
-      start: (k, atMs) => this.#begin(k, atMs),
+      start: (k, atMs) => this.start(k, atMs),
       drop: (reason, atMs) => this.drop(reason, atMs),
     });
     this.#late = new LateBacklog({ executor, factors, segments, ...span, gracefulStopMs, late });
@@ -119,11 +119,15 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
 
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
-    this.#followLease(lease);
-    if (endAtMs < this.#endMs && endAtMs <= nowMs) this.#backlog.stop();
+    this.#pacer.retarget(segments, this, curveOf(scaled(this.#options.executor, factors)));
+    // An agent that learns late of its own leave hands the overdue arrivals over, whereas a stop drops them.
+    const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
+    if (isStop) {
+      this.#followLease(lease, false);
+      this.#backlog.stop();
+    }
     this.#endMs = endAtMs;
-    this.#pacer.end(endAtMs, nowMs, this);
-    this.#pacer.retarget(segments, nowMs, this, curveOf(scaled(this.#options.executor, factors)));
+    this.#pacer.end(endAtMs, isStop, this);
     const { executor, gracefulStopMs } = this.#options;
     const span = { startMs: this.#options.span.startMs, endMs: endAtMs, hardEndMs };
     this.#late.retarget({ executor, factors, segments, ...span, gracefulStopMs, late });
@@ -152,24 +156,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     return this.#late.isLate(atMs, nowMs);
   }
 
-  start(k: number, atMs: number): void {
-    if (this.#isFirstUse(k)) this.#begin(k, atMs);
-    else this.drop("late", atMs);
-  }
-
   defer(k: number, atMs: number): void {
-    if (this.#isFirstUse(k)) this.#keep(k, atMs, this.#nowMs);
-    else this.drop("late", atMs);
+    this.#keep(k, atMs, this.#nowMs);
   }
 
-  /** A lower rate that this agent learns of too late takes the numbers back, and with them the rows that were used. */
-  #isFirstUse(k: number): boolean {
-    if (k <= this.#highestK && (this.#options.uniqueRows ?? null) !== null) return false;
-    this.#highestK = k;
-    return true;
-  }
-
-  #begin(k: number, atMs: number): void {
+  start(k: number, atMs: number): void {
     const { inFlight, worker, clock, gate } = this.#options;
     // The clock is read for each start, because the process may have been suspended in the middle of a batch.
     const startMs = monotonicMs();
@@ -260,14 +251,18 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
-  /** Skips the arrivals that fell due while the lease had lapsed, because this agent does not own them. */
-  #followLease(lease: Lease): void {
+  /** Skips the arrivals that fell due while the lease had lapsed, unless its renewal shows that they are still this agent's. */
+  #followLease(lease: Lease, mayWait = true): void {
     this.#followClock();
     if (lease.generation !== this.#generation) {
+      // Only the latest gap is known, and a thread that was not scheduled may have missed others.
+      const fromMs = lease.generation === this.#generation + 1 ? lease.lapsedAtMs : this.#leasedUntilMs;
       this.#generation = lease.generation;
-      this.#pacer.lapse(lease.lapsedAtMs, lease.renewedAtMs, this);
+      if (fromMs <= skippedUntilMs(lease)) this.#pacer.lapse(fromMs, skippedUntilMs(lease), this);
     }
-    if (this.#nowMs > lease.untilMs) this.#pacer.lapse(lease.untilMs, this.#nowMs, this);
+    const untilMs = (this.#leasedUntilMs = lease.untilMs);
+    if (this.#nowMs > untilMs)
+      this.#pacer.lapse(untilMs, mayWait && awaitsRenewal(lease, this.#nowMs) ? untilMs : this.#nowMs, this);
   }
 
   /**

@@ -25,8 +25,6 @@ export interface ArrivalSink {
  */
 export class Pacer {
   readonly #arrivals: OwnArrivals;
-  /** Arrivals that were due under the previous share and have not started yet. */
-  readonly #backlog: Arrival[] = [];
   #endAtMs: number;
 
   /** Arrivals that are due at or after `endAtMs` are ignored. */
@@ -42,11 +40,11 @@ export class Pacer {
   turn(nowMs: number, limit: number, sink: ArrivalSink): boolean {
     let starts = 0;
     for (let drops = 0; drops < MAX_DROPS_PER_TURN;) {
-      const arrival = this.#backlog[0] ?? this.#next();
+      const arrival = this.#next();
       if (arrival === null || arrival.atMs > nowMs) return false;
       const late = sink.isLate(arrival.atMs, nowMs);
       if (!late && starts >= limit) return true;
-      this.#consume();
+      this.#arrivals.advance();
       sink.taken(this.nextAtMs());
       if (late) {
         drops++;
@@ -61,22 +59,12 @@ export class Pacer {
 
   /** Returns the swarm time at which the next arrival is due, or Infinity if none is left. */
   nextAtMs(): number {
-    return (this.#backlog[0] ?? this.#next())?.atMs ?? Number.POSITIVE_INFINITY;
+    return this.#next()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * Switches to another share or rate curve from `nowMs` on. Arrivals that are already due stay with this worker, and
-   * are deferred if they are too late.
-   */
-  retarget(segments: readonly Segment[], nowMs: number, sink: ArrivalSink, curve?: RateCurve): void {
-    for (let arrival = this.#next(); arrival !== null && arrival.atMs <= nowMs; arrival = this.#next()) {
-      this.#arrivals.advance();
-      if (this.#backlog.length === 0 && sink.isLate(arrival.atMs, nowMs)) {
-        sink.taken(this.nextAtMs());
-        sink.defer(arrival.k, arrival.atMs);
-      } else this.#backlog.push(arrival);
-    }
-    this.#arrivals.retarget(segments, nowMs, curve);
+  /** Switches to another share or rate curve. That applies to overdue arrivals too, which another agent may own by now. */
+  retarget(segments: readonly Segment[], sink: ArrivalSink, curve?: RateCurve): void {
+    this.#arrivals.retarget(segments, curve);
     sink.advanced(this.nextAtMs());
   }
 
@@ -86,40 +74,29 @@ export class Pacer {
    */
   lapse(fromMs: number, toMs: number, sink: ArrivalSink): void {
     while (this.nextAtMs() <= fromMs) {
-      const { k, atMs } = this.#backlog[0] ?? this.#next()!;
-      this.#consume();
+      const { k, atMs } = this.#next()!;
+      this.#arrivals.advance();
       sink.taken(this.nextAtMs());
       sink.defer(k, atMs);
     }
-    while (this.#backlog.length > 0 && this.#backlog[0]!.atMs < toMs) this.#backlog.shift();
     this.#arrivals.skipUntil(toMs);
     sink.advanced(this.nextAtMs());
   }
 
-  /**
-   * Changes the end. An earlier end that has already passed is a stop: unstarted arrivals that were due before it are
-   * dropped, and no more start.
-   */
-  end(endAtMs: number, nowMs: number, sink: ArrivalSink): void {
-    const stop = endAtMs < this.#endAtMs && endAtMs <= nowMs;
+  /** Changes the end. After a stop, the unstarted arrivals that were due before it are dropped. */
+  end(endAtMs: number, isStop: boolean, sink: ArrivalSink): void {
     this.#endAtMs = endAtMs;
-    if (!stop) return;
+    if (!isStop) return;
     for (let atMs = this.nextAtMs(); atMs < endAtMs; atMs = this.nextAtMs()) {
-      this.#consume();
+      this.#arrivals.advance();
       sink.taken(this.nextAtMs());
       sink.drop("stopped", atMs);
     }
-    this.#backlog.length = 0;
     sink.advanced(this.nextAtMs());
   }
 
   #next(): Arrival | null {
     const arrival = this.#arrivals.peek();
     return arrival === null || arrival.atMs >= this.#endAtMs ? null : arrival;
-  }
-
-  #consume(): void {
-    if (this.#backlog.length > 0) this.#backlog.shift();
-    else this.#arrivals.advance();
   }
 }

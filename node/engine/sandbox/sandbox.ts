@@ -45,6 +45,7 @@ export class Sandbox {
   readonly #child: ChildProcess;
   readonly #sentFiles = new Set<string>();
   #queue: Promise<unknown> = Promise.resolve();
+  #queued = 0;
   #why: string | null = null;
 
   constructor(purpose: Purpose, { hasNetwork, memoryBytes, onMessage }: SandboxOptions) {
@@ -86,9 +87,13 @@ export class Sandbox {
   send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
     const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
     for (const [name] of missing) this.#sentFiles.add(name);
+    // A renewal of the lease would overtake a queued message that takes away a share.
+    if (missing.length + this.#queued === 0) return void this.sendNow(message);
+    this.#queued++;
     this.#queue = this.#queue.then(async () => {
       for (const [name, file] of missing)
         await this.#sendFile(name, file instanceof Uint8Array ? file : new Uint8Array(file));
+      this.#queued--;
       await this.sendNow(message);
     });
   }

@@ -98,6 +98,8 @@ export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMes
 export interface FinishedMessage {
   readonly kind: "finished";
   readonly run: string;
+  /** The number of late arrivals that it was given in time. It ignores any that were still on their way. */
+  readonly adopted: number;
 }
 
 /** Reports that the thread has started and warmed up. It now handles the messages that were sent to it earlier. */

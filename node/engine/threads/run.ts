@@ -66,6 +66,10 @@ export class RunLoad {
   readonly #parts: readonly Part[];
   /** True if the lease had lapsed in the latest turn. */
   #lapsed = false;
+  /** The swarm time of the latest turn. The thread knows its share for certain only up to then. */
+  #turnMs = Number.NEGATIVE_INFINITY;
+  /** The number of late arrivals that have come from other owners. */
+  adopted = 0;
 
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
   constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
@@ -111,6 +115,7 @@ export class RunLoad {
     const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
     const lease = this.#lease();
     this.#lapsed = nowMs > lease.untilMs;
+    this.#turnMs = nowMs;
     let more = false;
     for (const { load, inFlight, meter, ownership, deal, span } of this.#parts) {
       ownership?.followLease();
@@ -160,6 +165,7 @@ export class RunLoad {
 
   /** Takes over late arrivals from another owner. */
   adopt(arrivals: readonly LateArrival[], nowMs: number): void {
+    this.adopted += arrivals.length;
     for (const { scenario, k } of arrivals) {
       const { load } = this.#parts[scenario]!;
       if (load instanceof ArrivalRateLoad) load.adopt(k, nowMs);
@@ -228,7 +234,7 @@ export class RunLoad {
     const tables = poolsOf(plan).flatMap((pool, i) =>
       pool.scenario === index ? [new RangeTable(pool, ranges[i]!, onLimited)] : [],
     );
-    return dataOptionsOf(plan, index, { ...owned, thread, tables }, () => this.#deps.clock.nowMs());
+    return dataOptionsOf(plan, index, { ...owned, thread, tables }, () => this.#turnMs);
   }
 
   #meterOf(index: number, load: VusLoad): VuMeter {

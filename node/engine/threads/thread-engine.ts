@@ -2,7 +2,7 @@
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
-import type { WithRanges } from "../../plan/schedule/pools.ts";
+import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, cut, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
@@ -17,7 +17,7 @@ import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { LateMessage, Notice } from "./messages.ts";
+import type { FinishedMessage, LateMessage, Notice } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { ThreadPool } from "./thread-pool.ts";
@@ -69,6 +69,8 @@ interface Part {
   readonly memory: ArenaMemory;
   readonly fromMs: readonly number[];
   finished: boolean;
+  /** The late arrivals that the thread has been sent since it last started the run. */
+  late: Range[];
 }
 
 interface Run {
@@ -113,7 +115,7 @@ export class ThreadEngine {
       settings: { clockBaseMs, clock: this.#clock.memory, guard, runsScripts, alarms: this.#precision.alarms },
       spawn,
       onMessage: (index, message) => {
-        if (message.kind === "finished") this.#partFinished(index, message.run);
+        if (message.kind === "finished") this.#partFinished(index, message);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
         else if (message.kind === "late") this.#released(message);
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
@@ -259,7 +261,7 @@ export class ThreadEngine {
     const isFresh = !beginning.isResumed && nowMs < startAtMs + FRESH_START_MS;
     const fromMs = plan.scenarios.map(() => (isFresh ? Math.min(nowMs, startAtMs) : nowMs));
     for (let index = 0; index < this.#threads.count; index++) {
-      run.parts.push({ ...report.addArena(), fromMs, finished: false });
+      run.parts.push({ ...report.addArena(), fromMs, finished: false, late: [] });
       this.#startIn(index, run, !beginning.isResumed);
     }
     this.#passLate(run);
@@ -291,7 +293,8 @@ export class ThreadEngine {
 
   #startIn(index: number, run: Run, isFirst: boolean): void {
     const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ignoresLease = false } = run.assignment;
-    const { memory, fromMs } = run.parts[index]!;
+    const { memory, fromMs, late } = run.parts[index]!;
+    late.length = 0;
     const { shape } = run.report;
     const known = { run: id, plan, startAtMs, endAtMs, graceMs, factors, ...this.#sharesOf(index, run), ignoresLease };
     this.#threads.post(index, {
@@ -323,18 +326,22 @@ export class ThreadEngine {
     };
   }
 
-  /** Gives each late arrival that the core has sent to the thread that owns its VU, or else to any thread. */
+  /** Gives each late arrival that the core has sent to the thread that owns its VU, or else to any that has not finished. */
   #passLate(run: Run): void {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
     const { run: id, plan } = run.assignment;
     const stripes = run.parts.map((_, index) => stripeAt(this.#sharesOf(index, run).segments, this.#now()));
-    const byThread = Map.groupBy(late, ({ vu }) => {
-      const owner = stripes.findIndex((stripe) => owns(stripe, vu));
-      return owner < 0 ? vu % stripes.length : owner;
-    });
-    for (const [index, ranges] of byThread)
+    const open = [...run.parts.keys()].filter((index) => !run.parts[index]!.finished);
+    if (open.length === 0) return late.forEach((range) => run.ranges.releaseLate(range));
+    const byThread = Map.groupBy(
+      late,
+      ({ vu }) => open.find((index) => owns(stripes[index]!, vu)) ?? open[vu % open.length]!,
+    );
+    for (const [index, ranges] of byThread) {
+      run.parts[index]!.late = run.parts[index]!.late.concat(ranges);
       this.#threads.post(index, { kind: "late", run: id, arrivals: ranges.map((one) => arrivalOfRange(plan, one)) });
+    }
   }
 
   /**
@@ -361,10 +368,11 @@ export class ThreadEngine {
     }
   }
 
-  #partFinished(index: number, id: string): void {
+  #partFinished(index: number, { run: id, adopted }: FinishedMessage): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
     run.parts[index]!.finished = true;
+    for (const range of run.parts[index]!.late.splice(adopted)) run.ranges.releaseLate(range);
     if (this.#resume(index, run) || !isIdle(run)) return;
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;

@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
-import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
@@ -72,16 +72,16 @@ let immediate: NodeJS.Immediate | null = null;
 let holdsFiles = false;
 
 function loop(): void {
+  const atMs = receiveAll();
   if (timer !== null) clearTimeout(timer);
   if (immediate !== null) clearImmediate(immediate);
   timer = null;
   immediate = null;
-  warmup?.checkDeadline(now());
+  warmup?.checkDeadline(atMs);
   let more = false;
   let nextMs = Number.POSITIVE_INFINITY;
   let preciseMs = Number.POSITIVE_INFINITY;
   for (const run of runs.values()) {
-    const atMs = now();
     if (run.turn(atMs)) more = true;
     if (run.isFinished(atMs)) {
       finish(run);
@@ -95,6 +95,19 @@ function loop(): void {
   if (more) return wake();
   if (nextMs < Number.POSITIVE_INFINITY) timer = setTimeout(loop, sleepMs(nextMs - now()));
   if (preciseMs < Number.POSITIVE_INFINITY) alarm.set(clock.monotonicOf(preciseMs));
+}
+
+/**
+ * Handles the messages that are waiting, and returns a swarm time before which no other was sent. After a stall a timer
+ * fires before they are delivered, and the turn would start arrivals that the agent has given up meanwhile.
+ */
+function receiveAll(): number {
+  for (;;) {
+    const atMs = now();
+    const received = receiveMessageOnPort(port);
+    if (received === undefined) return atMs;
+    receive(received.message);
+  }
 }
 
 function wake(): void {
@@ -112,7 +125,7 @@ function finish(run: RunLoad): void {
   protocols.end(run.run);
   if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
-  port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
+  port.postMessage({ kind: "finished", run: run.run, adopted: run.adopted } satisfies FromWorker);
   // A member of a swarm preloads no flows, so it caches their code now, when that delays nothing.
   if (runs.size === 0) flushCompileCache();
 }
@@ -169,11 +182,15 @@ function start(message: StartMessage): void {
   warmup?.prepare(message);
 }
 
-port.on("message", (message: ToWorker) => {
+function receive(message: ToWorker): void {
   if (message.kind === "start") start(message);
   else if (message.kind === "preload") void preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   else if (message.kind === "late") runs.get(message.run)?.adopt(message.arrivals, now());
+}
+
+port.on("message", (message: ToWorker) => {
+  receive(message);
   loop();
 });
 port.postMessage({ kind: "ready" } satisfies FromWorker);

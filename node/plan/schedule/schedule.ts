@@ -48,6 +48,20 @@ export function mergeSegments(known: readonly Segment[], update: readonly Segmen
   return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
 }
 
+/** Returns segments in which the owner has only those positions that it also had `lagMs` earlier. */
+export function withLaterGains(segments: readonly Segment[], lagMs: number): Segment[] {
+  const delayed = segments.map(({ fromMs, stripe }) => ({ fromMs: fromMs + lagMs, stripe }));
+  const instants = new Set([...segments, ...delayed].map(({ fromMs }) => fromMs).sort((a, b) => a - b));
+  return [...instants].map((fromMs) => {
+    const [now, before] = [stripeAt(segments, fromMs), stripeAt(delayed, fromMs)];
+    const low = Math.max(now.low, before.low);
+    return {
+      fromMs,
+      stripe: { low, width: Math.max(0, Math.min(now.low + now.width, before.low + before.width) - low) },
+    };
+  });
+}
+
 /** An arrival of this owner: its number in the swarm-wide sequence and the swarm time at which it is due. */
 export interface Arrival {
   readonly k: number;
@@ -70,6 +84,8 @@ export class OwnArrivals {
   #k = Number.POSITIVE_INFINITY;
   /** All arrivals with a lower number than this have been consumed or permanently skipped. */
   #passedK = 0;
+  /** The arrivals due before this swarm time stay skipped, even if another curve gives them other numbers. */
+  #skippedUntilMs: number;
   #next: Arrival | null = null;
 
   /** Arrivals due before swarm time `nowMs` are skipped, because their previous owner has handled them. */
@@ -84,7 +100,8 @@ export class OwnArrivals {
     this.#startAtMs = startAtMs;
     this.#segments = segments;
     this.#walkOf = walkOf;
-    this.retarget(segments, nowMs);
+    this.#skippedUntilMs = nowMs;
+    this.retarget(segments);
   }
 
   /** Returns the owner's next arrival without consuming it, or null if the known segments hold no more. */
@@ -105,23 +122,20 @@ export class OwnArrivals {
   }
 
   /**
-   * Switches to new segments for the arrivals due at or after swarm time `nowMs`. The caller must first consume all
-   * earlier arrivals. They are skipped here, so that a late update never gives an arrival two owners.
+   * Switches to new segments or a new curve for every arrival that has not been consumed, including those that are already
+   * due. The numbers never go back, even if a lower rate becomes known after it has begun.
    */
-  retarget(segments: readonly Segment[], nowMs: number, curve = this.#curve): void {
-    const counted = this.#firstAtOrAfter(nowMs);
-    this.#segments = segments;
+  retarget(segments: readonly Segment[], curve = this.#curve): void {
+    this.#segments = mergeSegments(this.#segments, segments);
     this.#curve = curve;
     this.#next = null;
-    const first = this.#firstAtOrAfter(nowMs);
-    // A curve that arrives late numbers the current arrivals differently. One arrival is then skipped, so that repeated
-    // late updates cannot add arrivals.
-    this.#passedK = first === counted ? Math.max(this.#passedK, first) : first + 1;
+    this.#passedK = Math.max(this.#passedK, this.#firstAtOrAfter(this.#skippedUntilMs));
     this.#enter(0);
   }
 
   /** Permanently skips all unconsumed arrivals that are due before swarm time `swarmMs`. */
   skipUntil(swarmMs: number): void {
+    this.#skippedUntilMs = Math.max(this.#skippedUntilMs, swarmMs);
     const firstK = this.#firstAtOrAfter(swarmMs);
     if (firstK <= this.#passedK) return;
     this.#passedK = firstK;

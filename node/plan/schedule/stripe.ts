@@ -57,6 +57,20 @@ export function cut(weights: readonly number[], within: Stripe = { low: 0, width
   return stripes;
 }
 
+/** Returns the widest part of `within` that none of the `taken` stripes overlaps. */
+export function widestGap(within: Stripe, taken: readonly Stripe[]): Stripe {
+  const high = within.low + within.width;
+  const inOrder = taken.filter(({ width }) => width > 0).sort((a, b) => a.low - b.low);
+  let widest: Stripe = { low: within.low, width: 0 };
+  let low = within.low;
+  for (const stripe of [...inOrder, { low: high, width: 0 }]) {
+    const width = Math.min(stripe.low, high) - low;
+    if (width > widest.width) widest = { low, width };
+    low = Math.max(low, stripe.low + stripe.width);
+  }
+  return widest;
+}
+
 /** Iterates in order over the arrivals of one owner. */
 export interface Walk {
   /** Moves to the first owned arrival >= `from` and returns it, or Infinity if there is none. */

@@ -255,7 +255,7 @@ describe("adopting a view", () => {
     assert.equal(c.hasLease(startOf(W + 1)), true);
     const widths = c.segments().map(({ fromMs, stripe }) => [fromMs, stripe.width > 0]);
     assert.deepEqual(widths.slice(-2), [
-      [startOf(W + 1), true],
+      [nowMs, true],
       [startOf(W + 2), false],
     ]);
     c.turn(startOf(W + 2), startOf(W + 2));

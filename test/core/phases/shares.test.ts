@@ -2,25 +2,30 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RETURN_LEAD_MS, windowOf } from "../../../node/core/limits.ts";
+import { windowOf } from "../../../node/core/limits.ts";
 import { segmentsWithout } from "../../../node/core/phases/shares.ts";
+import { firstIncarnation } from "../../../node/core/view/levels.ts";
 import { AgreedView } from "../../../node/core/view/view.ts";
 import { stripeAt } from "../../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import { NOW } from "../support.ts";
 
 function view(number, fromMs, ids) {
-  const members = [...ids].map((id) => ({ id, incarnation: 0, weight: 100, fromWindow: 0 }));
+  const members = [...ids].map((id) => ({ id, incarnation: firstIncarnation(3), weight: 100, fromWindow: 0 }));
   return AgreedView.of({ number, fromWindow: windowOf(fromMs), members });
 }
 
-/** Returns a member's part of the rate at each time. It follows each view from `followsMs` after the view's start. */
-function parts(self, views, absences, times, { followsMs = 0, readyFromMs = -Infinity } = {}) {
-  const steps = views.map((one) => ({ fromMs: one.fromWindow * 500 + followsMs, view: one }));
+/** Returns a member's part of the rate at each time. `holders` still have their stripes of the first view. */
+function parts(self, views, absences, times, { holders = [], readyFromMs = -Infinity } = {}) {
+  const steps = views.map((one, i) => ({
+    fromMs: one.fromWindow * 500,
+    view: one,
+    followed: one,
+    holders: i === 0 ? [] : holders.map((id) => ({ id, view: views[0] })),
+  }));
   const agreement = {
     segments: () => steps.map((step) => ({ fromMs: step.fromMs, stripe: step.view.stripeOf(self) })),
-    followed: (atMs) => steps.findLast(({ fromMs }) => fromMs <= atMs).view,
-    chain: { all: () => views },
+    steps: () => steps,
   };
   const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW);
   return times.map((atMs) => Math.round((100 * stripeAt(segments, NOW + atMs).width) / CIRCLE));
@@ -47,13 +52,16 @@ describe("the shares of a run", () => {
     assert.deepEqual(parts("a", [view(1, OLD, "abc"), view(2, NOW, "ac")], [absent("c")], [-1, 0]), [50, 100]);
   });
 
-  it("wait for a whole lease if an absent member replaces a lost one, which leaves the plain shares as they were", () => {
+  it("wait for a lost member that an absent one replaces, which leaves the plain shares as they were", () => {
     const views = [view(1, OLD, "ab"), view(2, NOW, "ac")];
-    assert.deepEqual(parts("a", views, [absent("c")], [0, RETURN_LEAD_MS - 1, RETURN_LEAD_MS]), [50, 50, 100]);
+    assert.deepEqual(
+      [["b"], []].map((holders) => parts("a", views, [absent("c")], [0], { holders })),
+      [[50], [100]],
+    );
   });
 
   it("shrink at once if a ready member replaces absent ones, although the plain share is yet to grow", () => {
     const views = [view(1, OLD, "acd"), view(2, NOW, "ab")];
-    assert.deepEqual(parts("a", views, [absent("c"), absent("d")], [-1, 0], { followsMs: 4000 }), [100, 50]);
+    assert.deepEqual(parts("a", views, [absent("c"), absent("d")], [-1, 0], { holders: ["c", "d"] }), [100, 50]);
   });
 });

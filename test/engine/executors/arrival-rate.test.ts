@@ -133,6 +133,7 @@ const until = (ms: number, generation = 0, lapsedMs = -1, renewedMs = -1): Lease
   generation,
   lapsedAtMs: START + lapsedMs,
   renewedAtMs: START + renewedMs,
+  shareKeptSinceMs: Number.POSITIVE_INFINITY,
 });
 
 test("an arrival that was starting when its thread died counts as interrupted, and the replacement resumes after it", () => {
@@ -149,7 +150,7 @@ test("nothing starts during a lease lapse: earlier arrivals wait, and those in t
   assert.deepEqual(ks, range(0, 11));
   for (const ms of [30.5, 100.5, 299.5]) assert.equal(load.turn(START + ms, 64, until(20.5)), false);
   assert.deepEqual([ks.length, drops()], [11, { waiting: 10 }]);
-  assert.equal(resumeAtMs(), 300);
+  assert.equal(resumeAtMs(), 21);
   // The lease is renewed at 310 ms and seen at 315 ms. Arrivals due since the renewal are owned again and on time.
   load.turn(START + 315.5, 64, until(9_000, 1, 20.5, 310));
   assert.deepEqual(ks.slice(11), range(310, 316));
@@ -180,6 +181,18 @@ test("if the share changes during a lapse, arrivals due before the renewal start
   assert.deepEqual(ks, [...range(0, 11), ...range(70, 81)]);
   assert.deepEqual(drops(), { waiting: 10 });
 });
+
+for (const [what, renewedAtMs, keptSinceMs, waiting] of [
+  ["wait for the renewal and are made up if the share was kept", 300, -5000, 265],
+  ["are skipped as far as another agent may have owned them", 300, 200, 106],
+] as const) {
+  test(`the arrivals of a short lapse ${what}`, () => {
+    const { load, ks, drops } = setUp(dense);
+    for (const atMs of [10.5, 100.5, 200.5]) load.turn(START + atMs, 64, until(40.5));
+    load.turn(START + 300.5, 64, { ...until(9_000, 1, 40.5, renewedAtMs), shareKeptSinceMs: START + keptSinceMs });
+    assert.deepEqual([ks, drops()], [[...range(0, 11), ...range(276, 301)], { waiting }]);
+  });
+}
 
 test("a batch stops as soon as the lease ends", () => {
   let gateChecks = 0;

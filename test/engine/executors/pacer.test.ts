@@ -138,21 +138,21 @@ test("a turn starts no more than its limit and reports that more arrivals are du
   assert.deepEqual(taken.ks, range(0, 201));
 });
 
-test("arrivals that are due when the share changes start once, under the old share", () => {
+test("overdue arrivals follow a change of the share that is learnt late", () => {
   const [left, right] = cut([1, 1]);
   const { taken, turn, pacer } = setUp(1000, 1, [{ fromMs: 0, stripe: left! }]);
   for (const atMs of ticks(0, 100)) turn(atMs);
-  // The update comes at 120 ms. Arrivals that are due but not yet started still belong to the old share.
-  pacer.retarget([{ fromMs: 0, stripe: right! }], START + 120.5, taken);
+  // The update comes at 120 ms, when another agent already owns the old share.
+  pacer.retarget([{ fromMs: START + 110.5, stripe: right! }], taken);
   for (const atMs of ticks(120, 1_000)) turn(atMs, 5);
-  const expected = range(0, 1_000).filter((k) => owns(k <= 120 ? left! : right!, k));
+  const expected = range(0, 1_000).filter((k) => owns(k <= 110 ? left! : right!, k));
   assert.deepEqual(taken.ks, expected);
   assert.deepEqual(taken.dropped, { late: 0, stopped: 0 });
 });
 
 test("arrivals that are too late when the share changes are deferred", () => {
   const { taken, pacer, turn } = setUp(1000, 1);
-  pacer.retarget(whole, START + 200.5, taken);
+  pacer.retarget(whole, taken);
   turn(200.5);
   assert.equal(taken.dropped.late, 151);
   assert.deepEqual(taken.ks, range(151, 201));
@@ -180,7 +180,7 @@ test("shares that change at an agreed instant neither skip nor repeat an arrival
         { fromMs: 0, stripe: second! },
         { fromMs: change, stripe: { low: 0, width: 0 } },
       ];
-      owners[1]!.pacer.retarget(known, START + atMs, owners[1]!.taken);
+      owners[1]!.pacer.retarget(known, owners[1]!.taken);
     }
     for (const { turn } of owners) turn(atMs);
   }
@@ -213,16 +213,6 @@ for (const [what, toMs, takenMs, late, next] of [
   });
 }
 
-test("a lapse also applies to the backlog of a share change, and defers the part that was due before the lapse", () => {
-  const { taken, turn, pacer } = setUp(1000, 1);
-  for (const atMs of ticks(0, 100)) turn(atMs);
-  pacer.retarget(whole, START + 120.5, taken);
-  pacer.lapse(START + 110.5, START + 200.5, taken);
-  turn(205.5);
-  assert.equal(taken.dropped.late, 11);
-  assert.deepEqual(taken.ks, [...range(0, 100), ...range(201, 206)]);
-});
-
 test("a lapse that is reported in several calls has the same effect as one call", () => {
   const { taken, turn, pacer } = setUp(1000, 1);
   for (const atMs of ticks(0, 90)) turn(atMs);
@@ -250,17 +240,17 @@ test("an arrival that was due before the end still starts just after the end", (
 test("a stop in the past starts nothing more and drops the arrivals that were due before it", () => {
   const { taken, turn, pacer } = setUp(1000, 1);
   for (const atMs of ticks(0, 101)) turn(atMs);
-  pacer.end(START + 109.5, START + 115, taken);
+  pacer.end(START + 109.5, true, taken);
   turn(120);
   assert.deepEqual(taken.ks, range(0, 101));
   assert.deepEqual(taken.dropped, { late: 0, stopped: 9 });
   assert.equal(pacer.nextAtMs(), FOREVER);
 });
 
-test("an update that repeats an end time that has passed is not treated as a stop", () => {
+test("an end that is no stop leaves the overdue arrivals to start", () => {
   const { taken, turn, pacer } = setUp(1000, 1, whole, START + 300);
   for (const atMs of ticks(0, 290)) turn(atMs);
-  pacer.end(START + 300, START + 301, taken);
+  pacer.end(START + 300, false, taken);
   turn(301);
   assert.deepEqual(taken.ks, range(0, 300));
 });

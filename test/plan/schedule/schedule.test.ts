@@ -88,7 +88,7 @@ test("every arrival has exactly one owner when the owners learn of changes durin
         // Each owner learns of the change at a different time, but before the change takes effect.
         const nowMs = Math.max(changes[i - 1] ?? 0, changeMs - random.next() * 300);
         drain(arrivals, count, nowMs);
-        arrivals.retarget(own.slice(0, i + 2), nowMs);
+        arrivals.retarget(own.slice(0, i + 2));
       }
       drain(arrivals, count);
     }
@@ -133,7 +133,7 @@ test("receiving the same segments repeatedly changes nothing", () => {
   const count = new Uint8Array(curve.total);
   for (let nowMs = START_MS; nowMs <= START_MS + 1000; nowMs += 10) {
     drain(arrivals, count, nowMs);
-    arrivals.retarget(segments, nowMs);
+    arrivals.retarget(segments);
   }
   assertAllOnce(count);
 });
@@ -148,7 +148,7 @@ test("an owner with no segments or only empty stripes has no arrivals", () => {
   }
 });
 
-test("a rate change that arrives late is followed from then on, whether it is lower or higher", () => {
+test("a rate change that arrives late neither repeats nor skips a number, whether it is lower or higher", () => {
   const constant = (perSecond: number) => [{ durationMs: 100_000, targetPerSecond: perSecond }];
   const curveAt = (perSecond: number) =>
     new RateCurve({
@@ -166,9 +166,10 @@ test("a rate change that arrives late is followed from then on, whether it is lo
       for (; (arrivals.peek()?.atMs ?? Number.POSITIVE_INFINITY) < START_MS + elapsedMs; taken++) arrivals.advance();
       return taken;
     };
-    assert.equal(takenBy(50_000), 5000);
-    arrivals.retarget([{ fromMs: 0, stripe: cut([1])[0]! }], START_MS + 50_000, curveAt(perSecond));
-    assert.ok(Math.abs(takenBy(51_000) - perSecond) <= 1, `${perSecond}/s`);
+    assert.equal(takenBy(2000), 200);
+    arrivals.retarget([{ fromMs: 0, stripe: cut([1])[0]! }], curveAt(perSecond));
+    assert.equal(arrivals.peek().k, 200);
+    assert.equal(200 + takenBy(21_000), 100 + 20 * perSecond);
   }
 });
 
@@ -189,7 +190,7 @@ test("repeated changes to the past add no arrivals, so a peer cannot raise the r
   let taken = 0;
   for (let i = 1; i <= 500; i++) {
     for (; arrivals.peek()!.atMs <= START_MS + 20 * i; taken++) arrivals.advance();
-    arrivals.retarget(all, START_MS + 20 * i, pausedAt(i % 2 === 0 ? 1000 : 1000 + 20 * i));
+    arrivals.retarget(all, pausedAt(i % 2 === 0 ? 1000 : 1000 + 20 * i));
   }
   assert.ok(taken <= 11, `${taken} in 10 s`);
 });

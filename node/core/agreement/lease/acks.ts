@@ -106,14 +106,16 @@ export class Acks {
     return (this.#byView.get(view.number)?.since[position] ?? 0) > 0;
   }
 
-  /** Returns the number of the newest view that the agent is known to have adopted, or 0 if none is known. */
-  of(id: MemberId): number {
-    let newest = this.#reported.get(id)?.view ?? 0;
+  /** Returns the number of the newest view that the agent is known to have adopted before a window, or 0 if none is known. */
+  of(id: MemberId, beforeWindow = Number.POSITIVE_INFINITY): number {
+    const reported = this.#reported.get(id);
+    let newest = reported !== undefined && reported.untilWindow < beforeWindow ? reported.view : 0;
     const views = this.#chain.all();
     for (let i = views.length - 1; i >= 0 && views[i]!.number > newest; i--) {
       const view = views[i]!;
-      const position = view.positionOf(id);
-      if (position >= 0 && (this.#byView.get(view.number)?.since[position] ?? 0) > 0) newest = view.number;
+      const viewAcks = this.#byView.get(view.number);
+      const since = viewAcks?.since[view.positionOf(id)] ?? 0;
+      if (since > 0 && viewAcks!.baseWindow + since < beforeWindow) newest = view.number;
     }
     return newest;
   }

@@ -1,8 +1,7 @@
-// This file enforces release before growth. A member's share may grow only after every member whose share shrinks has
-// acknowledged the new view or has certainly lost its lease.
+// This file enforces release before takeover. A member may use a part of the circle only after every member that had it in
+// an older view has acknowledged a newer view or has certainly lost its lease.
 
-import { CIRCLE } from "../../../plan/schedule/stripe.ts";
-import { EXCESS, LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
+import { LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -10,8 +9,9 @@ import type { Suspicions } from "../failure-detector/suspicions.ts";
 import type { Acks } from "./acks.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import { Renewals } from "./renewals.ts";
+import type { Holder } from "./share.ts";
 
-/** Bounds the load that other members may still be offering beyond their shares in a view. */
+/** Finds the members that may still offer load under an older view. */
 export class HandoffBarrier {
   readonly #self: MemberId;
   readonly #chain: Chain;
@@ -57,22 +57,18 @@ export class HandoffBarrier {
     return view !== undefined && this.#acks.of(id) <= view.number && !this.#renewals.mayRuleOut(view, window);
   }
 
-  /**
-   * Returns true if shares may grow to those of `view` at the start of `window`. The result never changes back to
-   * false.
-   */
-  isAllowed(view: AgreedView, window: number): boolean {
+  /** Returns the stripes of views before `view` that other members may still use at any time in `window`. */
+  holders(view: AgreedView, window: number): Holder[] {
     const older = this.#chain.all().filter((one) => one.number < view.number);
-    let excess = 0;
-    for (const { id, position } of donorsOf(view, older)) {
-      if (id === this.#self || this.#acks.hasAcked(view, position) || this.#acks.of(id) >= view.number) continue;
-      const held = this.#held(id, older);
-      const surplus = widest(held, id) - view.stripeOf(id).width;
-      if (surplus <= 0 || this.#isLapsed(id, held, window)) continue;
-      excess += surplus;
-      if (excess > EXCESS * CIRCLE) return false;
+    const holders: Holder[] = [];
+    for (const id of membersOf(view, older)) {
+      // A member that acknowledges a view has used its old stripe until then, so only earlier windows count.
+      const acknowledged = id === this.#self ? view.number : this.#acks.of(id, window);
+      if (acknowledged >= view.number) continue;
+      const held = older.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);
+      if (!this.#isLapsed(id, held, window)) holders.push(...held.map((one) => ({ id, view: one })));
     }
-    return true;
+    return holders;
   }
 
   /** Returns true if the member's lease has certainly ended before `window`. */
@@ -95,32 +91,16 @@ export class HandoffBarrier {
   }
 }
 
-/** A member that had a larger share in some older view than it has in the view being checked. */
-interface Donor {
-  readonly id: MemberId;
-  /** The member's position in the view being checked, or -1 if it has been removed. */
-  readonly position: number;
-}
-
 /**
- * Caches each view's donors together with the number of older views that were compared. The older views themselves are
- * not stored, because each view would then keep all its predecessors in memory.
+ * Caches the members of the views before each view, together with the number of those views. The older views themselves
+ * are not stored, because each view would then keep all its predecessors in memory.
  */
-const donors = new WeakMap<AgreedView, { readonly count: number; readonly found: readonly Donor[] }>();
+const earlierMembers = new WeakMap<AgreedView, { readonly count: number; readonly ids: readonly MemberId[] }>();
 
-function donorsOf(view: AgreedView, older: readonly AgreedView[]): readonly Donor[] {
-  const known = donors.get(view);
-  if (known?.count === older.length) return known.found;
-  const found: Donor[] = [];
-  for (const id of new Set(older.flatMap((one) => one.ids))) {
-    if (widest(older, id) > view.stripeOf(id).width) found.push({ id, position: view.positionOf(id) });
-  }
-  donors.set(view, { count: older.length, found });
-  return found;
-}
-
-function widest(views: readonly AgreedView[], id: MemberId): number {
-  let maxWidth = 0;
-  for (const view of views) maxWidth = Math.max(maxWidth, view.stripeOf(id).width);
-  return maxWidth;
+function membersOf(view: AgreedView, older: readonly AgreedView[]): readonly MemberId[] {
+  const known = earlierMembers.get(view);
+  if (known?.count === older.length) return known.ids;
+  const ids = [...new Set(older.flatMap((one) => one.ids))];
+  earlierMembers.set(view, { count: older.length, ids });
+  return ids;
 }

@@ -1,5 +1,4 @@
-// These tests check that a share grows only after the other members have released theirs, have lost their leases, or
-// hold a negligible excess.
+// These tests check that a stripe is taken over only after its member has released it or has lost its lease.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,7 +15,6 @@ import {
   ACTIVATION_WINDOWS,
   CHAIN_KEPT,
   CLOSED_HINT_MS,
-  EXCESS,
   LEASE_WINDOWS,
   PAIR_EXTRA_WINDOWS,
   SHORT_LEASE_WINDOWS,
@@ -64,10 +62,19 @@ class AgentState {
     return this;
   }
 
-  /** Returns true if shares may grow at the start of `window`, as evaluated at the end of the previous window. */
+  /** Returns true if all shares that shrink are released at the start of `window`, as evaluated at the end of the previous window. */
   mayGrow(window: number): boolean {
     this.barrier.observe(window, startOf(window) - 1);
-    return this.barrier.isAllowed(this.chain.current, window);
+    return this.barrier.holders(this.chain.current, window).every(({ view, id }) => !this.#shrinks(view, id));
+  }
+
+  #shrinks(older: AgreedView, id: string): boolean {
+    return older.stripeOf(id).width > this.chain.current.stripeOf(id).width + 1;
+  }
+
+  /** Returns each holder with the number of its view. */
+  holders(window: number): string[] {
+    return this.barrier.holders(this.chain.current, window).map(({ id, view }) => `${id}${view.number}`);
   }
 
   /** Returns the first window in which shares may grow. */
@@ -106,8 +113,8 @@ describe("after a member is lost", () => {
     const ended = 101 + SHORT_LEASE_WINDOWS;
     barrier.observe(ended, startOf(ended) - 1);
     assert.deepEqual(
-      [barrier.isAllowed(chain.current, ended - 1), barrier.isAllowed(chain.current, ended)],
-      [false, true],
+      [ended - 1, ended].map((window) => barrier.holders(chain.current, window).some(({ id }) => id === "e")),
+      [true, false],
     );
   });
 
@@ -182,7 +189,7 @@ describe("after a member is lost", () => {
   it("growth does not wait for a member that has adopted the view that removes it", () => {
     const known = lost();
     known.acks.noteReported("e", 2, 0);
-    assert.equal(known.first(), 0);
+    assert.equal(known.first(), 1);
   });
 
   it("the lease must have ended under every view that the member may still hold", () => {
@@ -195,7 +202,7 @@ describe("after a member is lost", () => {
     assert.equal(first, BOUND + LEASE_WINDOWS, "a and e could form a quorum until the lockers are bound");
   });
 
-  it("growth does not wait for members whose shares add up to at most `EXCESS`", () => {
+  it("growth waits for a member however small its share is", () => {
     const mayGrow = (count: number, gone: number) => {
       const ids = Array.from({ length: count }, (_, i) => `m${String(i).padStart(3, "0")}`);
       const view = viewOf("", { members: ids.map((id) => viewMember(id)) });
@@ -204,8 +211,7 @@ describe("after a member is lost", () => {
       chain.adopt(commitOf(view, change(view, "", "", { fromWindow: 100, removed })));
       return new AgentState("m000", chain).mayGrow(100);
     };
-    assert.deepEqual([mayGrow(40, 1), mayGrow(40, 2), mayGrow(120, 3), mayGrow(120, 4)], [true, false, true, false]);
-    assert.ok(EXCESS <= 0.05);
+    assert.deepEqual([mayGrow(40, 1), mayGrow(120, 1)], [false, false]);
   });
 });
 
@@ -217,11 +223,12 @@ describe("when members join or weights change", () => {
     assert.equal(known.heard(2, "b", 99).mayGrow(100), true);
   });
 
-  it("growth does not wait for members whose own shares grow", () => {
-    const chain = chainOf(viewOf("abc"), ["c", "", 100]);
-    const known = new AgentState("a", chain);
+  it("a member whose share grows holds its old stripe too, until the window after its acknowledgement", () => {
+    const known = new AgentState("a", chainOf(viewOf("abc"), ["c", "", 100]));
     known.acks.noteReported("c", 2, 0);
-    assert.equal(known.mayGrow(100), true, "b has not acknowledged the view");
+    assert.deepEqual(known.holders(100), ["b1"]);
+    known.heard(2, "b", 100);
+    assert.deepEqual([known.holders(100), known.holders(101)], [["b1"], []]);
   });
 
   it("a member is assumed to hold its largest share since its last acknowledgement", () => {

@@ -1,202 +1,126 @@
-// These tests check that a share shrinks as soon as a view takes effect, and grows only at the start of a window and
-// when allowed.
+// These tests check that a member moves to a view when it takes effect, and leaves out what others may still use.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Timeline } from "../../../../node/core/agreement/lease/timeline.ts";
 import { PAST_SHARES_MS, startOf } from "../../../../node/core/limits.ts";
-import type { AgreedView } from "../../../../node/core/view/view.ts";
+import { firstIncarnation } from "../../../../node/core/view/levels.ts";
+import { AgreedView } from "../../../../node/core/view/view.ts";
+import { stripeAt } from "../../../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../../node/plan/schedule/stripe.ts";
-import { viewOf } from "../support.ts";
+import { forSeeds } from "../../../support/random.ts";
 
-const NEVER = Number.POSITIVE_INFINITY;
 const W = 1000;
-const yes = () => true;
-const no = () => false;
-const half = viewOf("ab", { number: 1, fromWindow: W });
-const third = viewOf("abc", { number: 2, fromWindow: W + 10 });
-const all = viewOf("a", { number: 3, fromWindow: W + 20 });
-const without = viewOf("bc", { number: 3, fromWindow: W + 20 });
+const released = () => [];
+const heldBy = (ids, view) => () => [...ids].map((id) => ({ id, view }));
 /** Returns a time 100 ms into the window. */
-const mid = (window: number) => startOf(window) + 100;
+const mid = (window) => startOf(window) + 100;
 
-/** Returns agent a's timeline after it has been planned once in each of the given windows. */
-function planned(
-  views: readonly AgreedView[],
-  windows: readonly number[],
-  mayGrow: (view: AgreedView, window: number) => boolean,
-): Timeline {
-  const timeline = new Timeline("a");
-  for (const window of windows) timeline.plan(views, mid(window), mayGrow);
+function viewOf(ids, number, fromWindow, level = 3) {
+  const members = [...ids].map((id) => ({ id, incarnation: firstIncarnation(level), weight: 100, fromWindow: 0 }));
+  return AgreedView.of({ number, fromWindow, members });
+}
+
+/** Returns the timeline of a member that has followed `first` for a while. */
+function following(self, first) {
+  const timeline = new Timeline(self);
+  timeline.plan([first], mid(W - 3), released);
   return timeline;
 }
 
-const numbers = (timeline: Timeline, ...instants: number[]) => instants.map((ms) => timeline.at(ms)?.number ?? 0);
+/** Returns the ends of the stripe at each instant, in twelfths of the circle. */
+function twelfths(timeline, ...instants) {
+  return instants.map((atMs) => {
+    const { low, width } = stripeAt(timeline.segments(), atMs);
+    return width === 0 ? "none" : [low, low + width].map((end) => Math.round((12 * end) / CIRCLE)).join("-");
+  });
+}
 
-it("the timeline keeps its view if swarm time jumps back to before its first step", () => {
-  const timeline = planned([half], [W + 20, W + 30], yes);
-  timeline.plan([half], mid(W - 5), yes);
-  assert.deepEqual(numbers(timeline, mid(W - 5), mid(W + 30)), [1, 1]);
+const four = viewOf("abcd", 1, W);
+const three = viewOf("acd", 2, W + 10);
+const T = startOf(W + 10);
+
+describe("a new view", () => {
+  it("is planned in advance for the time at which it takes effect", () => {
+    const timeline = following("c", four);
+    timeline.plan([four, three], mid(W + 7), released);
+    assert.deepEqual(twelfths(timeline, T - 1, T), ["6-9", "4-8"]);
+    assert.deepEqual([timeline.nextMs(mid(W + 7)), timeline.keptSinceMs], [T, -Infinity]);
+  });
+
+  it("applies at once if it is learnt late, and the share before that is in doubt", () => {
+    const timeline = following("c", four);
+    timeline.plan([four, three], mid(W + 12), released);
+    assert.deepEqual(twelfths(timeline, mid(W + 12) - 1, mid(W + 12)), ["6-9", "4-8"]);
+    assert.equal(timeline.keptSinceMs, mid(W + 12));
+  });
+
+  it("leaves out a holder's old stripe until the window in which it is released", () => {
+    const timeline = following("c", four);
+    const holders = (_, window) => (window < W + 13 ? heldBy("b", four)() : []);
+    for (const window of [W + 9, W + 12]) timeline.plan([four, three], mid(window), holders);
+    assert.deepEqual(twelfths(timeline, startOf(W + 13) - 1, startOf(W + 13)), ["6-8", "4-8"]);
+    assert.deepEqual([timeline.at(mid(W + 12)).followed, timeline.at(mid(W + 13)).followed], [four, three]);
+    assert.equal(timeline.keptSinceMs, -Infinity);
+  });
+
+  it("ends the share of a member that it removes, even while others still hold their stripes", () => {
+    const timeline = following("b", four);
+    timeline.plan([four, three], mid(W + 7), heldBy("acd", four));
+    assert.deepEqual(twelfths(timeline, T - 1, T), ["3-6", "none"]);
+  });
+
+  it("is kept if swarm time jumps back to before it", () => {
+    const timeline = following("c", four);
+    for (const window of [W + 20, W + 30, W - 5]) timeline.plan([four, three], mid(window), released);
+    assert.equal(timeline.at(mid(W - 5)).view, three);
+  });
 });
 
-describe("growth of a share", () => {
-  it("is planned in advance for the time at which the view takes effect", () => {
-    const timeline = planned([half], [W - 3], yes);
-    assert.deepEqual(numbers(timeline, startOf(W) - 1, startOf(W)), [0, 1]);
-    assert.deepEqual([timeline.nextMs(mid(W - 3)), timeline.nextMs(startOf(W))], [startOf(W), NEVER]);
-  });
-
-  it("waits for the start of the next window if the view is already in effect", () => {
-    const timeline = planned([half], [W + 2], yes);
-    assert.deepEqual(numbers(timeline, mid(W + 2), startOf(W + 3) - 1, startOf(W + 3)), [0, 0, 1]);
-  });
-
-  it("is checked for the window in which it would happen", () => {
-    const asked: string[] = [];
-    planned([half], [W - 3], (view, window) => asked.push(`${view.number}/${window - W}`) === 0);
-    planned([half], [W + 2], (view, window) => asked.push(`${view.number}/${window - W}`) === 0);
-    assert.deepEqual(asked, ["1/0", "1/3"]);
-  });
-
-  it("is postponed until it is allowed", () => {
-    const timeline = planned([half], [W + 2, W + 3, W + 4], (_, window) => window >= W + 5);
-    assert.deepEqual(numbers(timeline, startOf(W + 4), startOf(W + 5) - 1, startOf(W + 5)), [0, 0, 1]);
-  });
-
-  it("skips to the newest view that is in effect", () => {
-    const timeline = planned([half, third], [W + 12], yes);
-    assert.deepEqual(numbers(timeline, mid(W + 12), startOf(W + 13)), [0, 2]);
-  });
-
-  describe("uses an older view while the newest is not allowed", () => {
-    const quarter = viewOf("abcd", { number: 1, fromWindow: W });
-    const rows: readonly [string, AgreedView, number][] = [
-      ["if the newest view gives the agent at least as much", viewOf("ab", { number: 3, fromWindow: W + 10 }), 2],
-      ["unless the newest view gives the agent less", viewOf("abcde", { number: 3, fromWindow: W + 10 }), 3],
-    ];
-    for (const [name, newest, followed] of rows) {
-      it(name, () => {
-        const timeline = planned([quarter], [W - 3], yes);
-        timeline.plan([quarter, third, newest], mid(W + 9), ({ number }) => number === 2);
-        assert.deepEqual(numbers(timeline, startOf(W + 10)), [followed]);
-      });
-    }
-
-    it("even if rounding makes its share one unit smaller in the newest view", () => {
-      const timeline = planned([viewOf("abcdefgh", { number: 1, fromWindow: W })], [W - 3], yes);
-      const [before, newest] = [
-        viewOf("abcdefg", { number: 2, fromWindow: W }),
-        viewOf("0abcdef", { number: 3, fromWindow: W }),
-      ];
-      assert.equal(before.stripeOf("a").width, newest.stripeOf("a").width + 1);
-      timeline.plan([before, newest], mid(W + 9), ({ number }) => number === 2);
-      assert.deepEqual(numbers(timeline, startOf(W + 10)), [2]);
+it("no two members have the same position, whichever of them know the new view and whatever they have heard", () => {
+  forSeeds(300, (random) => {
+    const some = () => [..."abcdefgh"].filter((id) => id === "e" || random.next() < 0.7).join("");
+    const [older, newer] = [viewOf(some(), 1, W), viewOf(some(), 2, W + 10)];
+    const knowing = some();
+    const stripes = [..."abcdefgh"].map((self) => {
+      const timeline = following(self, older);
+      const unheard = older.ids.filter((id) => id !== self && (!knowing.includes(id) || random.next() < 0.2));
+      if (knowing.includes(self)) timeline.plan([older, newer], mid(W + 8), heldBy(unheard, older));
+      return stripeAt(timeline.segments(), T);
     });
+    const inOrder = stripes.filter(({ width }) => width > 0).sort((a, b) => a.low - b.low);
+    assert.ok(inOrder.slice(1).every(({ low }, i) => low >= inOrder[i].low + inOrder[i].width));
+  });
+});
 
-    it("unless a view in between gives the agent less", () => {
-      const timeline = planned([viewOf("abcdef", { number: 1, fromWindow: W })], [W - 3], yes);
-      const views = [
-        ["ab", 2],
-        ["abcde", 3],
-        ["abc", 4],
-      ] as const;
-      timeline.plan(
-        views.map(([ids, number]) => viewOf(ids, { number, fromWindow: W + 10 })),
-        mid(W + 9),
-        ({ number }) => number === 2,
-      );
-      assert.deepEqual(numbers(timeline, startOf(W + 10)), [1]);
+describe("among members of the previous release", () => {
+  const [before, fewer, more] = [viewOf("abcd", 1, W, 2), viewOf("acd", 2, W + 10, 2), viewOf("abcdef", 2, W + 10, 2)];
+  for (const [what, view, holder, expected] of [
+    ["a stripe that grows stays where it is while one that shrinks is held", fewer, "b", "6-9"],
+    ["a stripe that grows does not wait for another that grows", fewer, "a", "4-8"],
+    ["a stripe that shrinks moves at once", more, "b", "4-6"],
+  ]) {
+    it(what, () => {
+      const timeline = following("c", before);
+      timeline.plan([before, view], mid(W + 8), heldBy(holder, before));
+      assert.deepEqual(twelfths(timeline, T), [expected]);
     });
-  });
-
-  it("happens at once for the only member of a view", () => {
-    const alone = viewOf("a", { fromWindow: W });
-    const timeline = planned([alone], [W], yes);
-    assert.deepEqual(numbers(timeline, mid(W) - 1, mid(W)), [0, 1]);
-  });
-
-  it("is cancelled if it is no longer allowed before it happens", () => {
-    const timeline = planned([half], [W - 3], yes);
-    assert.equal(timeline.plan([half], mid(W - 2), no), true);
-    assert.deepEqual(numbers(timeline, startOf(W)), [0]);
-  });
-});
-
-describe("shrinking of a share", () => {
-  it("is planned for the time at which the view takes effect, and needs no permission", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third], mid(W + 8), no);
-    assert.deepEqual(numbers(timeline, startOf(W + 10) - 1, startOf(W + 10)), [1, 2]);
-  });
-
-  it("happens at once if the view is already in effect", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third], mid(W + 12), no);
-    assert.deepEqual(numbers(timeline, mid(W + 12) - 1, mid(W + 12)), [1, 2]);
-  });
-
-  it("goes down to the smallest share of all views that were learnt late", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third, all], mid(W + 22), no);
-    assert.deepEqual(numbers(timeline, mid(W + 22)), [2]);
-    timeline.plan([half, third, all], mid(W + 22), yes);
-    assert.deepEqual(numbers(timeline, mid(W + 22), startOf(W + 23)), [3, 3]);
-  });
-
-  it("goes down to zero in a view that removes the agent", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third, without], mid(W + 8), no);
-    assert.deepEqual(numbers(timeline, startOf(W + 20) - 1, startOf(W + 20)), [2, 3]);
-    assert.equal(timeline.segments().at(-1)!.stripe.width, 0);
-  });
-
-  it("includes a move to an equally wide stripe, which needs no permission either", () => {
-    const other = viewOf("ax", { number: 2, fromWindow: W + 10 });
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, other], mid(W + 5), no);
-    assert.deepEqual(numbers(timeline, startOf(W + 10)), [2]);
-  });
-});
-
-describe("a share that first shrinks and then may grow", () => {
-  it("is planned with both steps", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third, all], mid(W + 8), yes);
-    assert.deepEqual(numbers(timeline, startOf(W + 10), startOf(W + 20) - 1, startOf(W + 20)), [2, 2, 3]);
-    assert.equal(timeline.nextMs(mid(W + 8)), startOf(W + 10));
-  });
+  }
 });
 
 describe("the segments for the load engine", () => {
-  it("hold the stripe of each view, and an empty stripe before the first", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half, third], mid(W), yes);
-    assert.deepEqual(timeline.segments(), [
-      { fromMs: Number.NEGATIVE_INFINITY, stripe: { low: 0, width: 0 } },
-      { fromMs: startOf(W), stripe: { low: 0, width: CIRCLE / 2 } },
-      { fromMs: startOf(W + 10), stripe: third.stripeOf("a") },
-    ]);
-    assert.deepEqual(new Timeline("a").segments(), [
-      { fromMs: Number.NEGATIVE_INFINITY, stripe: { low: 0, width: 0 } },
-    ]);
-  });
-
   it("keep a past share for exactly `PAST_SHARES_MS`, for arrivals that are handled late", () => {
-    const timeline = planned([half], [W - 3], yes);
-    timeline.plan([half], startOf(W) + PAST_SHARES_MS - 1, yes);
-    assert.equal(timeline.segments().length, 2);
-    timeline.plan([half], startOf(W) + PAST_SHARES_MS, yes);
-    assert.deepEqual(
-      timeline.segments().map(({ stripe }) => stripe.width),
-      [CIRCLE / 2],
-    );
+    const timeline = following("a", four);
+    timeline.plan([four], startOf(W) + PAST_SHARES_MS - 1, released);
+    assert.deepEqual(twelfths(timeline, startOf(W) - 1, startOf(W)), ["none", "0-3"]);
+    timeline.plan([four], startOf(W) + PAST_SHARES_MS, released);
+    assert.equal(timeline.segments().length, 1);
   });
 
   it("are reported as changed only if the plan has changed", () => {
-    const timeline = new Timeline("a");
-    assert.equal(timeline.plan([half], mid(W - 3), yes), true);
-    assert.equal(timeline.plan([half], mid(W - 2), yes), false);
-    assert.equal(timeline.plan([half], mid(W + 1), yes), false, "only time has passed");
-    assert.equal(timeline.plan([half, third], mid(W + 2), yes), true);
+    const timeline = following("a", four);
+    assert.equal(timeline.plan([four], mid(W - 2), released), false);
+    assert.equal(timeline.plan([four], mid(W + 1), released), false, "only time has passed");
+    assert.equal(timeline.plan([four, three], mid(W + 2), released), true);
   });
 });
