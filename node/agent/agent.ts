@@ -57,9 +57,10 @@ import {
 } from "./refusals.ts";
 import type { RunView } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
+import { AgentMessages } from "./runs/messages.ts";
 import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
-import { Shell } from "./runtime/shell.ts";
+import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { ownVersion } from "./version.ts";
 
@@ -105,6 +106,7 @@ export class Agent {
   readonly member: MemberId;
   readonly log: Logger;
   readonly samples: AgentSamples;
+  readonly messages: AgentMessages;
   readonly #operators: Operators;
   readonly #startLeadMs: number;
   readonly #shell: Shell;
@@ -154,6 +156,7 @@ export class Agent {
       onSamples: (run, batch) => this.samples.take(run, batch),
       onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
       gather: (run) => this.#gather(run),
+      mailboxOf: (run) => this.messages.mailboxOf(run),
       onQuit: (run) => this.#shell.input({ kind: "abort", run, reason: "", isFinished: true }),
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
       onSnapshot: (snapshot) => {
@@ -166,16 +169,7 @@ export class Agent {
       onError: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
     });
     this.#shell = new Shell({
-      self: {
-        id: member,
-        name: config.name,
-        zone: config.zone,
-        addresses: network.addresses,
-        api: apiUrl,
-        weight: config.workers,
-        startLeadMs: this.#startLeadMs,
-        level: PROTOCOL_LEVEL,
-      },
+      self: this.#describeSelf(apiUrl),
       clock: this.#clock,
       network,
       log,
@@ -193,6 +187,7 @@ export class Agent {
     });
     this.#metrics = this.#createMetrics(config);
     this.samples = new AgentSamples(network.samples, this.#shell.machine);
+    this.messages = new AgentMessages(network.messages, this.#shell.machine);
   }
 
   /**
@@ -217,10 +212,12 @@ export class Agent {
     const { listen, join, joinNames, swarmKey } = config;
     const mesh = await Mesh.create({ listen, join, joinNames, swarmKey, log, operators });
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators);
-    await Promise.all([agent.support(), agent.#loadHistory(), agent.samples.serve()]).catch(async (cause: unknown) => {
-      await agent.close();
-      throw cause;
-    });
+    await Promise.all([agent.support(), agent.#loadHistory(), agent.samples.serve(), agent.messages.serve()]).catch(
+      async (cause: unknown) => {
+        await agent.close();
+        throw cause;
+      },
+    );
     await mesh.start(agent.#shell satisfies NetworkEvents);
     await agent.#startPushes(config);
     agent.#shell.start();
@@ -562,9 +559,24 @@ export class Agent {
     this.#support?.close();
     this.#history?.close();
     await this.#engine.close();
-    await Promise.all([...this.#pushes.map((push) => push.leave()), this.samples.drain()]);
+    await Promise.all([...this.#pushes.map((push) => push.leave()), this.samples.drain(), this.messages.drain()]);
     this.#metrics.stop();
     await this.#network.stop();
+  }
+
+  #describeSelf(api: string): ShellOptions["self"] {
+    const { name, zone, workers: weight } = this.#config;
+    const { addresses } = this.#network;
+    return {
+      id: this.member,
+      name,
+      zone,
+      addresses,
+      api,
+      weight,
+      startLeadMs: this.#startLeadMs,
+      level: PROTOCOL_LEVEL,
+    };
   }
 
   #assign(assignment: Assignment): void {

@@ -24,6 +24,13 @@ const ERROR = shape("An error, with a hint on how to fix it", {
   faults: list(DIAGNOSTIC),
 });
 const STOPPED = { 200: shape("The ids of the runs that this request stopped", { stopped: list(TEXT) }) };
+const LETTER = shape("A message of one process, which only loadswarm's own commands read", {
+  process: NUMBER,
+  data: TEXT,
+});
+const MESSAGES = {
+  200: shape("The agent's messages, numbered from `first`", { first: NUMBER, letters: list(LETTER) }),
+};
 const READY = { 200: shape("The agent is healthy", { ok: { type: "boolean" }, member: TEXT }) };
 const HITS = {
   hits_per_sec: { ...NUMBER, default: HITS_DEFAULTS.hits_per_sec, description: "The rate of the whole swarm" },
@@ -161,6 +168,8 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
       }),
     },
   },
+  "GET /api/v1/runs/:run/messages": { response: MESSAGES },
+  "POST /api/v1/runs/:run/messages": { body: list(LETTER), response: MESSAGES },
   "GET /api/v1/runs/:run/samples": {
     response: {
       200: shape("A page of samples, in a format that only loadswarm's own commands read", {

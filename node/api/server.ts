@@ -26,6 +26,7 @@ import { downloadRoute } from "./downloads.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
 import { historyRoutes } from "./history.ts";
+import { messagesRoutes } from "./messages.ts";
 import { documented, NEEDS_TOKEN } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
@@ -88,6 +89,7 @@ export async function serveApi(
     runRoutes(scope, up, targetUrl);
     historyRoutes(scope, up);
     samplesRoute(scope, up);
+    messagesRoutes(scope, up);
     await scope.register(async (uploads) => blobRoutes(uploads, up));
     targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);

@@ -1,5 +1,6 @@
 // Defines the places at which a tool can change what a command does. Every hook is optional.
 
+import type { Member } from "../client/client.ts";
 import type { Io } from "../common/io.ts";
 import type { GuardPolicy } from "../engine/base/guard.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
@@ -13,6 +14,10 @@ export interface OutChoice {
   readonly out: readonly string[];
   /** If false, `experimental-prometheus-rw` is left to the local agents, which push their own series. */
   readonly pushesK6Series: boolean;
+  /** The agents that the command starts, each with this many load threads, or those that it publishes to. */
+  readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly Member[]> };
+  /** The value of `--python`. */
+  readonly python: string | null;
 }
 
 export interface CommandHooks {
@@ -25,13 +30,15 @@ export interface CommandHooks {
     loaded: LoadedPlan,
     values: SourceValues & { readonly "allow-target"?: readonly string[] },
   ): FollowOptions["afterRun"];
-  /** Follows a run with the outputs of `--out`. The plan that it returns must be published in place of `loaded`. */
+  /** Follows a run with the outputs of `--out`, or in a way of its own. The plan that it returns must be published in place of `loaded`. */
   follow?<L extends LoadedPlan>(
     loaded: L,
     choice: OutChoice,
     options: FollowOptions,
     io: Io,
   ): Promise<Follower & { loaded: L }>;
+  /** Returns a warning if the test needs the hook `follow`, which `publish --detach` and `breakpoint` do not call. */
+  unfollowedWarning?(loaded: LoadedPlan): string | null;
   /** Takes the place of `debug` for a tool that has no runtime. Resolves to the exit code. */
   debug?(plan: Plan, guard: GuardPolicy, values: Invocation<"debug">["values"], io: Io): Promise<number>;
   /** Returns the document of one step of `breakpoint`, which then raises the number of users and not a rate. */

@@ -22,7 +22,7 @@ import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/spawn.ts";
 
-export interface EngineOptions extends EngineListener, Pick<ToolEngineOptions, "python" | "gather"> {
+export interface EngineOptions extends EngineListener, Pick<ToolEngineOptions, "python" | "gather" | "mailboxOf"> {
   /** The id of this agent, which is put into its snapshots. */
   member: string;
   /** The number of load threads. */

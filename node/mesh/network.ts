@@ -12,9 +12,10 @@ export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
   readonly blobs: BlobNetwork;
-  /** The history of runs and the samples of runs each have a protocol of their own. */
+  /** The history, the samples and the messages of runs each have a protocol of their own. */
   readonly calls: CallNetwork;
   readonly samples: CallNetwork;
+  readonly messages: CallNetwork;
   /** This carries the pushes that a leaver could not deliver. Its sender is no longer a member by then. */
   readonly pushes: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
@@ -125,6 +126,7 @@ export const SOLO: Network = {
   },
   calls: NO_CALLS,
   samples: NO_CALLS,
+  messages: NO_CALLS,
   pushes: NO_CALLS,
   send() {},
   broadcast() {},

@@ -29,6 +29,8 @@ export interface Tool {
   hasFile?(name: string): boolean;
   /** Returns true if the number of VUs is decided while the run lasts, so that only the agents know what was planned. */
   hasLiveVus?(plan: Plan): boolean;
+  /** Returns true if the processes of the test exchange messages with the command that follows the run. */
+  hasMessages?(plan: Plan): boolean;
 
   /** Says how the plan document is validated and read. */
   format(): Format;

@@ -19,6 +19,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   "PUT /api/v1/blobs/:sha256": "upload",
   "PATCH /api/v1/runs/:run": "scale",
   "POST /api/v1/runs/:run/stop": "stop",
+  "POST /api/v1/runs/:run/messages": "message",
   "POST /api/v1/stop": "stop",
 };
 
@@ -28,12 +29,14 @@ export function addAudit(server: FastifyInstance, authentication: Authentication
   // This hook also runs if the client has gone away, when the change has been made all the same.
   server.addHook("onSend", async (request, { statusCode: status }, body) => {
     if (!isChange(request) && !REFUSALS.has(status)) return body;
+    const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
+    // A command sends messages many times a second. Only one may send them, and its first to each agent is logged.
+    if (action === "message" && status === 200 && (request.query as { first: number }).first > 0) return body;
     const token = authentication.nameOf(request);
     if (token === null && !anonymous.takeIfAny(1, performance.now())) {
       unlogged++;
       return body;
     }
-    const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
     const line = { audit: true, action, token, status, ...originOf(request), ...outcomeOf(body) };
     const counted = unlogged === 0 ? line : { ...line, unloggedRefusals: unlogged };
     unlogged = 0;

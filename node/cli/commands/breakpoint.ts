@@ -25,6 +25,7 @@ import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
+import { warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 
@@ -45,6 +46,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
     throw new LoadswarmError("USAGE", "--max-rate is below --rate", "The search starts at --rate and goes up.");
   const loaded = await loadSource(source, { ...values, rate: null, vus: null }, io);
   const range = rangeOf(loaded.plan, values);
+  warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>
     values[name] === null ? [] : [{ flag: `--${name}`, file: values[name] }],
   );

@@ -1,5 +1,6 @@
 // `loadswarm publish` sends a plan, a script or a URL to one agent of a swarm and follows the run.
 
+import { fetchMembers } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
@@ -9,7 +10,7 @@ import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { followerOf } from "../source/follower.ts";
+import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 
@@ -48,6 +49,7 @@ export async function command(
         "Write it later: loadswarm watch RUN --json FILE",
       );
     }
+    warnIfUnfollowed(plan, io);
     const published = await publishPlan(clientOf(values, io), publication, io);
     const { response, joined } = published;
     if (joined !== null) io.stderr.write(`${joinedText(published)}\n`);
@@ -63,14 +65,18 @@ export async function command(
     afterRun: toolOf(plan.plan).hooks?.().afterRun?.(plan, values),
   } as const;
   const following = { ...usual, ...adaptation.follow?.(plan, usual) };
-  const { loaded, note, finish } = await followerOf(plan, { out: values.out, pushesK6Series: true }, following, io);
-  const client = watchingClient(values, io, note);
+  let note = (text: string): void => void io.stderr.write(`${text}\n`);
+  const client = watchingClient(values, io, (text) => note(text));
+  const swarm = { members: async () => (await fetchMembers((request) => client.call(request))).members };
+  const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
+  const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, following, io);
+  note = noteInProgress;
   const published = await publishPlan(client, { ...publication, plan: loaded }, io);
   const { run, startsAt, members } = published.response;
   const followed = swarmSource(client, run, plan.plan.name);
   if (published.joined !== null) {
     note(`${joinedText(published)}${isOver(published) ? "" : "; following it, and Ctrl-C only detaches"}`);
-    return finish(followed, "detach");
+    return finish({ ...followed, messages: undefined }, "detach");
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;

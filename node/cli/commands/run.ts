@@ -58,7 +58,8 @@ async function prepare(
   adaptation: Adaptation,
 ): Promise<Follower & { loaded: Loaded }> {
   const loaded = await (adaptation.load?.() ?? loadSource(source, values, io));
-  warnAboutVus(loaded.plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
+  const swarm = { agents: values.agents, workers: values.workers ?? (values.agents === 1 ? usableCores() : 1) };
+  warnAboutVus(loaded.plan, swarm.agents * swarm.workers, io);
   const inputs = [source, ...loaded.files, ...inputFiles(values)];
   const usual = {
     ...values,
@@ -66,6 +67,6 @@ async function prepare(
     inputs,
     afterRun: toolOf(loaded.plan).hooks?.().afterRun?.(loaded, values),
   } as const;
-  const out = { out: values.out, pushesK6Series: adaptation.usesK6Names === true };
+  const out = { out: values.out, pushesK6Series: adaptation.usesK6Names === true, swarm, python: values.python };
   return followerOf(loaded, out, { ...usual, ...adaptation.follow?.(loaded, usual) }, io);
 }

@@ -12,6 +12,7 @@ import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../out
 import { type Progress, startProgress } from "../output/progress.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
+import type { MessageSource } from "./messages.ts";
 import { type LogPage, logPrinter } from "./script-log.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
@@ -37,6 +38,8 @@ export interface RunSource {
   /** Returns the JSON text that the run's setup returned. */
   setupData?(): Promise<string | null>;
   readonly samples?: SampleSource;
+  /** A command that has joined the run of another one has none. */
+  readonly messages?: MessageSource | undefined;
   stop(): Promise<void>;
   /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
   readonly ending?: Promise<void>;

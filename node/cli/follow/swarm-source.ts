@@ -18,7 +18,7 @@ import type { RunSource } from "./follow.ts";
 import type { LogPage } from "./script-log.ts";
 import { type ClientValues, tokenOf } from "./token.ts";
 
-/** A page of samples has over a megabyte, and may come from another agent. */
+/** A page of samples or messages can have over a megabyte, and may come from another agent. */
 const SAMPLES_TIMEOUT_MS = 15_000;
 
 /** Creates the client of a command that makes a few requests. */
@@ -76,6 +76,20 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
         // Only a run with outputs needs the validator.
         const { readSamplePage } = await import("../../metrics/samples/page.ts");
         return readSamplePage(await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS }));
+      },
+    },
+    messages: {
+      members: async () => (await fetchMembers(askAny)).members,
+      async exchange(member, request) {
+        const { letters, ...rest } = { letters: null, ...request };
+        const query = new URLSearchParams([
+          ["member", member],
+          ...Object.entries(rest).map(([k, v]) => [k, String(v)]),
+        ]);
+        const how = letters === null ? { method: "GET" } : { method: "POST", body: JSON.stringify(letters) };
+        const { readMailPage } = await import("../../engine/base/mail-schema.ts");
+        const path = `${runPath(run)}/messages?${query}`;
+        return readMailPage(await askAny({ ...how, path, timeoutMs: SAMPLES_TIMEOUT_MS }));
       },
     },
     async setupData() {

@@ -61,6 +61,7 @@ export async function withLocalSwarm(
           showsDebug: ["debug", "trace"].includes(values["log-level"]),
           setupData: async () => started.setupData(run),
           samples: started.samples(run),
+          messages: started.messages(run),
           stop: async () => void (await started.stop(run)),
           ending: started.untilOver(run),
         };

@@ -6,6 +6,7 @@ import type { AgentConfig } from "../../api/start.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
+import type { MessageSource } from "../follow/messages.ts";
 import type { LogPage } from "../follow/script-log.ts";
 
 export interface RunningAgent {
@@ -23,6 +24,7 @@ export interface RunningAgent {
   logs(run: string, after: number): LogPage | Promise<LogPage>;
   setupData(run: string): string | null;
   samples(run: string): SampleSource;
+  messages(run: string): MessageSource;
   stop(run: string): Promise<unknown>;
   /** Resolves when this agent's part of the run has ended. */
   untilOver(run: string): Promise<void>;
@@ -53,6 +55,10 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     logs: (run, after) => agent.logs(run, after),
     setupData: (run) => agent.setupData(run),
     samples: (run) => ({ members: async () => agent.members(), read: (...which) => agent.samples.read(run, ...which) }),
+    messages: (run) => ({
+      members: async () => agent.members(),
+      exchange: (...which) => agent.messages.exchange(run, ...which),
+    }),
     stop: (run) => agent.stop(run),
     untilOver: (run) => agent.untilOver(run),
     leave,

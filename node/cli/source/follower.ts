@@ -15,7 +15,14 @@ export async function followerOf<L extends LoadedPlan>(
   io: Io,
 ): Promise<Follower & { loaded: L }> {
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
+  if (choice.out.length > 0 && (follow === undefined || !toolOf(loaded.plan).isScript))
+    warn("--out has no effect, because only k6 scripts have its outputs", io);
   if (follow !== undefined) return follow(loaded, choice, options, io);
-  if (choice.out.length > 0) warn("--out has no effect, because only k6 scripts have its outputs", io);
   return { loaded, ...(await follower(options, io)) };
+}
+
+/** Tells the user if the test needs something of a follower, which this command will not do. */
+export function warnIfUnfollowed(loaded: LoadedPlan, io: Io): void {
+  const warning = toolOf(loaded.plan).hooks?.().unfollowedWarning?.(loaded) ?? null;
+  if (warning !== null) warn(warning, io);
 }

@@ -4,6 +4,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { type GuardPolicy, TargetGuard } from "../base/guard.ts";
+import type { Mailbox } from "../base/mailbox.ts";
 import type { LogLine } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "../threads/listener.ts";
@@ -20,6 +21,7 @@ export interface ChildOptions extends EngineListener {
   readonly member: string;
   readonly clock: SharedClock;
   readonly guard: GuardPolicy;
+  mailboxOf?(run: string): Mailbox | null;
 }
 
 export class ChildRun implements RunControl {
@@ -37,6 +39,8 @@ export class ChildRun implements RunControl {
   readonly #refused = new Set<string>();
   readonly #end = Promise.withResolvers<void>();
   readonly #restarts: Restarts[];
+  readonly #mailbox: Mailbox | null;
+  #isFollowed = true;
   #killTimer: NodeJS.Timeout | undefined;
   #killAtMs = Number.POSITIVE_INFINITY;
   #load: ChildLoad | null = null;
@@ -48,6 +52,8 @@ export class ChildRun implements RunControl {
     this.#test = test;
     this.#log = new RunLog((lines) => options.onLog?.(run, lines));
     this.ended = this.#end.promise;
+    this.#mailbox = options.mailboxOf?.(run) ?? null;
+    if (this.#mailbox !== null) this.#connect(this.#mailbox);
     this.#restarts = Array.from({ length: test.processes }, () => new Restarts());
     const workers = this.#restarts.map((_, index) => this.#start(index));
     this.#workers = [...workers];
@@ -104,14 +110,29 @@ export class ChildRun implements RunControl {
     this.#load?.retarget(change);
   }
 
+  #connect(mailbox: Mailbox): void {
+    mailbox.onLetter = ({ process, data }) => this.#workers[process]?.process.send({ kind: "letter", data });
+    const timer = setInterval(() => {
+      const isPresent = mailbox.isFollowed;
+      if (isPresent === this.#isFollowed) return;
+      this.#isFollowed = isPresent;
+      for (const worker of this.#workers) worker?.send({ kind: "follower", isPresent });
+      const text = `No command follows the run, so nobody gets the messages of ${this.#test.subject}.`;
+      if (!isPresent) this.#log.say({ level: "warn", text });
+    }, 1000).unref();
+    void this.ended.then(() => clearInterval(timer));
+  }
+
   #start(index: number): Worker {
     const { command, onOutput = (text: string) => this.#add({ level: "info", text }) } = this.#test;
     const worker: Worker = new Worker(command, onOutput, (message) => {
       if (message.kind === "batch") this.#take(index, worker, message);
       else if (message.kind === "quit") this.#quit();
+      else if (message.kind === "post") this.#mailbox?.post({ process: index, data: message.data }, message.isUrgent);
       else this.#test.onMessage(message, index, this);
     });
     worker.send({ kind: "setup", ...this.#test.setup(index) });
+    if (!this.#isFollowed) worker.send({ kind: "follower", isPresent: false });
     worker.ready.then(
       () => this.#load?.attach(index, worker),
       () => {},

@@ -3,6 +3,9 @@
 // A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`, its
 // `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`). Instants are on the process's monotonic clock,
 // so that a message that waits in the pipe means the same when it is read.
+//
+// If the run has a mailbox, a process may at any time "post" to the command that follows the run. It gets that command's
+// messages as "letter" (`data`), and "follower" (`isPresent`) when the command is gone or back.
 
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
@@ -31,6 +34,7 @@ export type FromChild =
   | { readonly kind: "ready"; readonly hosts: readonly string[]; readonly atMs: number }
   | { readonly kind: "failed"; readonly message: string; readonly file: string | null; readonly line: number | null }
   | { readonly kind: "alive" | "quit" }
+  | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
   | ChildBatch;
 
 /** One run of a test on this agent. */

@@ -5,6 +5,7 @@ import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PythonSettings } from "../base/find-python.ts";
 import type { GuardPolicy } from "../base/guard.ts";
+import type { Mailbox } from "../base/mailbox.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
@@ -40,6 +41,8 @@ export interface ToolEngineOptions extends EngineListener {
   readonly python?: PythonSettings | undefined;
   /** Resolves to the present summary of a run, from the whole swarm. */
   gather?(run: string): Promise<object>;
+  /** Returns null if the processes of the run exchange no messages with a command. */
+  mailboxOf?(run: string): Mailbox | null;
 }
 
 export type EngineFactory = (options: ToolEngineOptions) => ProcessEngine;

@@ -17,6 +17,7 @@ export const locust: Tool = {
   hasDocument: (document) => document["locust"] !== undefined,
   hasFile: isLocustfile,
   hasLiveVus: (plan) => plan.locust!.shape === "live",
+  hasMessages: (plan) => plan.locust!.master !== undefined,
   format: () => require("./plan/format.ts").format,
   sources: () => require("./loader/sources.ts").sources,
   engine: () => require("./runtime/engine.ts").createEngine,

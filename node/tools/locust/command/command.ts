@@ -5,7 +5,6 @@ import { parseArgs } from "node:util";
 import { flagSection } from "../../../cli/tool-command/flag-table.ts";
 import { launch } from "../../../cli/tool-command/launch.ts";
 import { type Destination, SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
-import { warn } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
@@ -16,6 +15,7 @@ import { INCLUDE } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
 import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
 import { LocustMain, type Started } from "./locust-main.ts";
+import { MaxWait } from "./max-wait.ts";
 import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
@@ -30,7 +30,11 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   const python = findPython(typeof values.python === "string" ? values.python : undefined, io.env);
   const variables = (values.env ?? []).map(String).filter((entry) => /^[A-Za-z_]\w*=/.test(entry));
   const ourFlags = Object.fromEntries(OUR_FLAGS.map(({ name, type }) => [`--${name}`, type !== "boolean"]));
-  using main = new LocustMain(python, { argv, ourFlags }, { ...io, env: variablesOf({ env: variables }, io.env) });
+  using main = new LocustMain(
+    python,
+    { module: "command", job: { argv, ourFlags } },
+    { ...io, env: variablesOf({ env: variables }, io.env) },
+  );
   if (argv.includes("--help") || argv.includes("-h")) return await help(main, io);
   const started = await main.started;
   if (typeof started === "number") return started;
@@ -57,7 +61,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   const { values } = destination;
   checkOptions(options, given);
   const isLocal = destination.command === "run";
-  if (isLocal && options.expect_workers !== undefined) warn("--expect-workers has no effect without --to", given);
+  // Locust too reads --expect-workers only on a master that waits for other machines.
   const minAgents = isLocal ? null : (destination.values["min-agents"] ?? options.expect_workers ?? null);
   const processes = options.processes || 1;
   const isOneProcess = isLocal && destination.values.agents === 1 && processes === 1;
@@ -83,13 +87,16 @@ async function run(main: LocustMain, started: Started, destination: Destination,
     throw new LoadswarmError("USAGE", "with --to, this command serves no console", hint);
   }
   let code: number = EXIT.internal;
+  const maxWait = new MaxWait(minAgents ?? 1, options.expect_workers_max_wait ?? 0, io);
   return launch(destination, source, workers, io, {
     load,
     follow: () => ({
       ...reporter.followOptions,
+      beside: (run) => maxWait.watch(run, reporter.followOptions.beside!(run)),
+      locustReporter: reporter,
       endsWithVerdict: true,
       afterRun: async (summary) => ((code = await reporter.end()), isComplete(summary)),
-      exitCodeOf: (summary, usual) => (isComplete(summary) ? code : usual),
+      exitCodeOf: (summary, usual) => (maxWait.hasGivenUp ? 1 : isComplete(summary) ? code : usual),
       reasonsOf: (summary) => (isComplete(summary) && code !== EXIT.pass ? [`Locust's exit code is ${code}`] : []),
     }),
   });

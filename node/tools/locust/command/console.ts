@@ -2,6 +2,7 @@
 
 import { relative } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { usableCores } from "../../../agent/config/cores.ts";
 import { follower } from "../../../cli/follow/follow.ts";
 import type { Invocation } from "../../../cli/invocation.ts";
 import { type LocalSwarm, withLocalSwarm } from "../../../cli/local/local-swarm.ts";
@@ -20,6 +21,7 @@ import { formatDuration } from "../../../plan/syntax/units.ts";
 import { originOf } from "../loader/hosts.ts";
 import { inspect, type Written } from "../loader/inspection.ts";
 import type { Started } from "./locust-main.ts";
+import { withMaster } from "./master.ts";
 import { isComplete, type Reporter } from "./reporter.ts";
 import { loadedOf } from "./test-plan.ts";
 
@@ -92,7 +94,11 @@ class Runs {
       throw new LoadswarmError("USAGE", "a run of this locustfile is still active", "Stop it under Runs first.");
     this.#isBusy = true;
     try {
-      const loaded = await load();
+      const given = await load();
+      const { agents, workers } = this.#values;
+      const mastered = await withMaster(given, { agents, workers: workers ?? (agents === 1 ? usableCores() : 1) });
+      const loaded = mastered?.loaded ?? given;
+      this.#reporter.master = mastered?.job ?? null;
       const { finish } = await follower(
         {
           ...this.#values,

@@ -23,6 +23,7 @@ export interface Options {
   readonly web_port?: number;
   readonly autoquit?: number;
   readonly expect_workers?: number;
+  readonly expect_workers_max_wait?: number;
   readonly csv_prefix?: string;
   readonly html_file?: string;
   readonly json_file?: string;
@@ -30,12 +31,12 @@ export interface Options {
   readonly [dest: string]: unknown;
 }
 
-const NO_MASTER = "a swarm has no master";
+const NO_MASTER = "this command is the master, and reaches its workers through their agents";
 const ON_LOOPBACK = "the console of this command listens on loopback; for others, run `loadswarm agent` with";
 
 /** Every other option is honoured. The keys are the names in `parsed_options`. */
 export const NOT_HONOURED: Readonly<Record<string, PeerFlag>> = {
-  master: { name: "master", refused: `${NO_MASTER}; replace --master with --to URL, the address of any agent` },
+  master: { name: "master", refused: "replace it with --to URL, the address of any agent" },
   worker: {
     name: "worker",
     refused: "replace each worker with: loadswarm agent --allow-scripts --python PATH --join HOST:PORT",
@@ -44,8 +45,6 @@ export const NOT_HONOURED: Readonly<Record<string, PeerFlag>> = {
   master_port: { name: "master-port", noEffect: NO_MASTER },
   master_bind_host: { name: "master-bind-host", noEffect: NO_MASTER },
   master_bind_port: { name: "master-bind-port", noEffect: NO_MASTER },
-  expect_workers_max_wait: { name: "expect-workers-max-wait", noEffect: "the run waits until it is stopped" },
-  enable_rebalancing: { name: "enable-rebalancing", noEffect: "a swarm always rebalances its users" },
   web_auth: { name: "web-auth", refused: `${ON_LOOPBACK} --api-token-file` },
   web_login: { name: "web-login", refused: `${ON_LOOPBACK} --api-token-file` },
   tls_cert: { name: "tls-cert", refused: `${ON_LOOPBACK} --api-cert` },
@@ -53,11 +52,10 @@ export const NOT_HONOURED: Readonly<Record<string, PeerFlag>> = {
   web_base_path: { name: "web-base-path", noEffect: "the console works below any prefix that a proxy removes" },
   web_host_display_name: { name: "web-host-display-name", noEffect: "the console's own address is printed" },
   build_path: { name: "build-path", noEffect: "the console takes the place of Locust's web interface" },
-  otel: { name: "otel", noEffect: "use --otlp-url, with which the agents export their metrics" },
 };
 
 /** The processes that run the users get these too, because they act on them or because locustfiles read them. */
-const PASSED_ON = ["config_users", "equal_weights", "exit_code_on_error", "csv_prefix", "html_file", "profile"];
+const PASSED_ON = ["config_users", "equal_weights", "exit_code_on_error", "csv_prefix", "html_file", "profile", "otel"];
 
 /** @throws LoadswarmError USAGE for an option that is refused */
 export function checkOptions(options: Options, io: Pick<Io, "stderr">): void {

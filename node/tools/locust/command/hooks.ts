@@ -1,10 +1,15 @@
-// Says how `debug` and `breakpoint` run a locustfile.
+// Says how loadswarm's own commands run a locustfile.
 
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
+import { noMasterWarning } from "../loader/plan.ts";
 
 export const hooks: CommandHooks = {
   debug: async (...all) => (await import("./debug.ts")).debugLocust(...all),
+
+  follow: async (...all) => (await import("./master.ts")).followAsMaster(...all),
+
+  unfollowedWarning: noMasterWarning,
 
   withUsers(document, users, durationMs) {
     const { shape: _replaced, ...locust } = document["locust"] as Record<string, unknown>;

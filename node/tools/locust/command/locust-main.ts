@@ -1,10 +1,14 @@
-// Holds the Python process in which Locust's own `main` reads the command line and reports the results (command.py).
+// Holds the Python process in which Locust's own `main` reads the command line and reports the results (command.py),
+// or the one that is only a master (master_job.py).
 
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { OwnOption } from "../../../common/locust-form.ts";
+import { printable } from "../../../common/printable.ts";
+import type { Letter } from "../../../engine/base/mailbox.ts";
 import { MessageProcess, type OnOutput } from "../../../engine/child/process.ts";
 import { errorOfFault, type Fault, type Inspection } from "../loader/inspection.ts";
+import type { MasterKind } from "../plan/types.ts";
 import { pythonCommand } from "../runtime/python.ts";
 import type { Options } from "./flags.ts";
 
@@ -15,10 +19,17 @@ export interface Started {
   readonly inspection: Inspection;
 }
 
+/** `workers` is the number of processes that the present agents will start. */
+export interface MasterJob {
+  readonly kind: MasterKind;
+  readonly workers: number;
+}
+
 type Message =
   | ({ readonly type: "loaded" } & Started)
   | { readonly type: "error"; readonly error: Fault }
   | { readonly type: "stop" }
+  | ({ readonly type: "post"; readonly member: string } & Letter)
   | { readonly type: "exit"; readonly code: number };
 
 /** Locust ends with exit code 1 if it cannot load a file. */
@@ -34,21 +45,26 @@ export class LocustMain implements Disposable {
   readonly exited: Promise<number>;
   /** This is called when a listener of the file stops the runner. */
   onStop: () => void = () => {};
+  /** This is called with each message of the master to a worker. */
+  onPost: (member: string, letter: Letter) => void = () => {};
   readonly #process: MessageProcess<Message>;
   #isResumed = false;
 
-  constructor(python: string, job: { argv: readonly string[]; ourFlags: Record<string, boolean> }, io: Io) {
+  constructor(python: string, { module, job }: { module: "command" | "master_job"; job: object }, io: Io) {
     const started = Promise.withResolvers<Started | number>();
     let code: number | null = null;
     const onOutput: OnOutput = (line, stream, end) => void io[stream].write(line + end);
-    const command = pythonCommand({ python, module: "command", cwd: ".", env: io.env });
+    const command = pythonCommand({ python, module, cwd: ".", env: io.env });
     this.#process = new MessageProcess(command, onOutput, (message) => {
       if (message.type === "loaded") started.resolve(message);
       else if (message.type === "stop") this.onStop();
+      else if (message.type === "post") this.onPost(message.member, { process: message.process, data: message.data });
       else if (message.type === "exit") code = message.code;
       else {
         const { message: text, hint } = errorOfFault(message.error);
-        started.reject(new CannotLoad("PLAN_INVALID", text, hint));
+        if (!this.#isResumed) return started.reject(new CannotLoad("PLAN_INVALID", text, hint));
+        io.stderr.write(`loadswarm: ${printable(text)}\n`);
+        code = 1;
       }
     });
     this.#process.send(job);
@@ -64,8 +80,8 @@ export class LocustMain implements Disposable {
   }
 
   /** Lets `main` go on, which then opens its files and prints its tables. */
-  resume(firesEvents: boolean): void {
-    if (!this.#isResumed) this.send({ firesEvents });
+  resume(firesEvents: boolean, master: MasterJob | null): void {
+    if (!this.#isResumed) this.send({ firesEvents, master });
     this.#isResumed = true;
   }
 

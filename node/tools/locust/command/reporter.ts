@@ -1,11 +1,13 @@
 // Passes the results of a followed run to Locust's `main`, which reports them, and decides the command's exit code.
 
-import type { FollowOptions } from "../../../cli/follow/follow.ts";
+import type { Companion, FollowOptions, RunSource } from "../../../cli/follow/follow.ts";
+import { RunMessages } from "../../../cli/follow/messages.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import { printable } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { exitCode } from "../../../summary/exit-code.ts";
-import type { LocustMain } from "./locust-main.ts";
+import type { LocustMain, MasterJob } from "./locust-main.ts";
 
 /**
  * Returns true if Locust's exit code applies. Locust ends in the same way whether the time was up or a person stopped
@@ -18,6 +20,8 @@ export function isComplete(summary: Summary): boolean {
 }
 
 export class Reporter {
+  /** This is set before the run if its processes are workers. */
+  master: MasterJob | null = null;
   readonly #main: LocustMain;
   readonly #isOneProcess: boolean;
   readonly #io: Io;
@@ -43,17 +47,38 @@ export class Reporter {
         stop() {},
       },
       onLog: (line) => main.send({ type: "log", ...line, agent: this.#isOneProcess ? "" : line.agent }),
-      beside: (source) => {
-        main.resume(!this.#isOneProcess);
-        main.send({ type: "run" });
-        main.onStop = () => void source.stop().catch(() => {});
-        return {
-          update: (summary) => this.#report(summary),
-          // If the swarm is lost, the reports have what was known until then.
-          end: async (summary) => void (summary === null && (await this.end())),
-        };
+      beside: (source) => this.#beside(source),
+    };
+  }
+
+  #beside(source: RunSource): Companion {
+    const main = this.#main;
+    main.resume(!this.#isOneProcess, this.master);
+    main.send({ type: "run" });
+    main.onStop = () => void source.stop().catch(() => {});
+    const messages = this.#messagesOf(source);
+    return {
+      update: (summary) => this.#report(summary),
+      end: async (summary) => {
+        await messages?.close(summary !== null);
+        main.send({ type: "ended" });
+        // If the swarm is lost, the reports have what was known until then.
+        if (summary === null) await this.end();
       },
     };
+  }
+
+  #messagesOf({ messages: source }: RunSource): RunMessages | null {
+    if (this.master === null) return null;
+    const note = (text: string): void => void this.#io.stderr.write(`${printable(text)}\n`);
+    if (source === undefined) {
+      note("warning: the command that has started the run is its master, so this one has no workers");
+      return null;
+    }
+    const take = (member: string, letter: object): void => this.#main.send({ type: "letter", member, ...letter });
+    const messages = new RunMessages(source, take, note);
+    this.#main.onPost = (member, letter) => messages.send(member, letter);
+    return messages;
   }
 
   #report({ locust, startedAt, durationSeconds, state, series, current }: Summary): void {
@@ -72,7 +97,7 @@ export class Reporter {
 
   /** Has Locust print its reports and write its files, and resolves to its exit code. */
   end(): Promise<number> {
-    this.#main.resume(!this.#isOneProcess);
+    this.#main.resume(!this.#isOneProcess, this.master);
     this.#main.send({ type: "end" });
     return this.#main.exited;
   }

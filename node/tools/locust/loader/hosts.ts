@@ -2,26 +2,18 @@
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import { readTarget } from "../../../plan/protocols/protocols.ts";
-import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import type { UserClass } from "./inspection.ts";
 
 /**
- * Returns the plan's targets. A client of the user's own may take any text as its host, and only its connections are
- * checked then. `flag` is how the user gives a host.
- * @throws LoadswarmError USAGE if an HTTP user has no host, or one that is no URL
+ * Returns the plan's targets. As in Locust, a host may be any text, from which the tasks then build whole URLs.
+ * `flag` is how the user gives a host.
+ * @throws LoadswarmError USAGE if an HTTP user has no host
  */
 export function targetsOf(classes: readonly UserClass[], given: string | undefined, flag: string): string[] {
-  for (const { name, host: own, needsHost } of classes) {
-    const host = given ?? own;
-    if (!needsHost || /^https?:\/\/./i.test(host ?? "")) continue;
-    if (host === null) {
-      const hint = `Add ${flag} http://HOST:PORT, or give the class an attribute host.`;
-      throw new LoadswarmError("USAGE", `the user class ${name} has no host`, hint);
-    }
-    // With an empty host, the tasks name whole URLs.
-    if (host === "") continue;
-    const message = `the host ${maskUrl(host)} of the user class ${name} is not a URL`;
-    throw new LoadswarmError("USAGE", message, "Put http:// or https:// before it.");
+  const lacking = classes.find(({ host, needsHost }) => needsHost && (given ?? host) === null);
+  if (lacking !== undefined) {
+    const hint = `Add ${flag} http://HOST:PORT, or give the class an attribute host.`;
+    throw new LoadswarmError("USAGE", `the user class ${lacking.name} has no host`, hint);
   }
   return [...new Set(classes.flatMap(({ host }) => originOf(given ?? host ?? "") ?? []))];
 }

@@ -5,6 +5,7 @@ import { PlacedError } from "../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import type { Context } from "../../../loader/source.ts";
+import type { MasterKind } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
 /** A file may load a model or a large table while it is imported. An upload has two minutes in all. */
@@ -37,6 +38,8 @@ export interface Inspection {
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;
+  /** This is null if the files use none of the names of a distributed Locust. */
+  readonly master: { readonly kind: MasterKind; readonly names: readonly string[] } | null;
 }
 
 export interface Fault {

@@ -1,13 +1,22 @@
 // Makes the plan of inspected locustfiles, with the files that travel to the agents.
 
 import { globSync, readdirSync, statSync } from "node:fs";
-import { basename, dirname, relative, resolve, sep } from "node:path";
+import { basename, dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { checkSizes, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
+
+declare module "../../../loader/files/plan-file.ts" {
+  interface LoadedPlan {
+    /** What a locustfile expects of a master. The plan says so only once a command has become that master. */
+    readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
+  }
+}
+
+const CERTIFICATE_VARIABLES = ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
 
 export interface Draft {
   /** The document, whose `locust` still lacks what the inspection gives. */
@@ -39,11 +48,11 @@ export function matching(patterns: readonly string[], folder: string): string[] 
 
 /** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
 export function planOf(inspection: Inspection, draft: Draft): LoadedPlan {
-  const { locustfiles, pythonPath, classes, shape } = inspection;
+  const { locustfiles, pythonPath, classes, shape, master } = inspection;
   const { cwd, maxFilesBytes } = draft;
-  const { include: _found, ...written } = draft.document.locust;
+  const { include: _found, master: _decidedLater, ...written } = draft.document.locust;
   const targets = targetsOf(classes, written.host, draft.hostFlag);
-  const paths = [...new Set([...inspection.files, ...draft.included])].sort();
+  const paths = [...new Set([...inspection.files, ...draft.included, ...certificatesOf(written, cwd)])].sort();
   if (paths.length > LIMITS.files) {
     const message = `the locustfile needs ${paths.length} files, and a run may have ${LIMITS.files}`;
     throw new LoadswarmError("PLAN_TOO_LARGE", message, "Install your modules as a package, or include fewer files.");
@@ -62,7 +71,23 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedPlan {
   const document = { ...rest, ...(targets.length > 0 && { target: targets }), locust };
   const contents = paths.map((path) => [nameOf(path), readBlob(path, "The locustfile needs it.", maxFilesBytes)]);
   const { document: text, blobs } = withBlobs(JSON.stringify(document), Object.fromEntries(contents), maxFilesBytes);
-  return { ...parseOrThrow(text, relative(".", locustfiles[0]!), null), files: paths, blobs };
+  const parsed = parseOrThrow(text, relative(".", locustfiles[0]!), null);
+  return { ...parsed, files: paths, blobs, ...(master && { master: { ...master, locustfiles } }) };
+}
+
+/** Returns the warning for a run that no command follows, or null if the file needs no master. */
+export function noMasterWarning({ master }: LoadedPlan): string | null {
+  if (master === undefined || master.kind === "events") return null;
+  return (
+    `the locustfile uses ${master.names.join(", ")}, but this run has no master, so each process acts as a Locust ` +
+    "of its own; only loadswarm locust, run and publish are masters, and not with --detach"
+  );
+}
+
+/** Clients open these only when they connect. An absolute path names a file that each agent has itself. */
+function certificatesOf({ env = {} }: Written, cwd: string): string[] {
+  const paths = CERTIFICATE_VARIABLES.map((name) => String(env[name] ?? ""));
+  return paths.flatMap((path) => (path === "" || isAbsolute(path) ? [] : filesIn(resolve(cwd, path))));
 }
 
 function commonFolder(folders: readonly string[]): string {

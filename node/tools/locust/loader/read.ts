@@ -14,7 +14,7 @@ import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { isLocustfile } from "../row.ts";
 import { inspect, type Written } from "./inspection.ts";
-import { type Draft, filesIn, matching, planNameOf, planOf } from "./plan.ts";
+import { type Draft, filesIn, matching, noMasterWarning, planNameOf, planOf } from "./plan.ts";
 
 /** These flags change requests, which a locustfile makes itself. Each maps to what to do instead. */
 const NOT_FOR_LOCUST = {
@@ -60,6 +60,8 @@ export const read: Reader = async (input, context) => {
     hostFlag: "--target",
     maxFilesBytes,
   });
+  const unfollowed = origin === "user" ? null : noMasterWarning(loaded);
+  if (unfollowed !== null) context.warn(unfollowed);
   const inputs = isPlan && input.name !== "-" ? [input.name, ...loaded.files] : loaded.files;
   return { loaded: { ...loaded, files: inputs }, document: JSON.parse(loaded.document) };
 };

@@ -10,6 +10,8 @@ export const sources: readonly Source[] = [
     noun: () => "a locustfile",
     options: [INCLUDE],
     recognises: isForLocust,
+    // The file's own clients read the variables where they run.
+    proxiesIn: () => ({}),
     module: () => import("./read.ts"),
   },
 ];

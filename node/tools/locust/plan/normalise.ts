@@ -12,7 +12,9 @@ import type { LocustSettings, UsersChange } from "./types.ts";
 const CLOSING_MS = 30_000;
 
 type Copied = "cwd" | "pythonPath" | "classes" | "tags" | "excludeTags" | "users" | "spawnRate" | "resetStats";
-type Written = Partial<Pick<LocustSettings, Copied | "quitting" | "host" | "processes" | "logLevel" | "options">> & {
+type Written = Partial<
+  Pick<LocustSettings, Copied | "quitting" | "master" | "host" | "processes" | "logLevel" | "options">
+> & {
   readonly file: string | readonly string[];
   readonly duration?: unknown;
   readonly stopTimeout?: unknown;
@@ -44,6 +46,7 @@ export function readLocust(
     stopTimeoutMs: ms(written.stopTimeout, 0),
     resetStats: written.resetStats ?? false,
     quitting: written.quitting ?? false,
+    ...(written.master !== undefined && { master: written.master }),
     processes: written.processes ?? null,
     logLevel: written.logLevel ?? "INFO",
     options: written.options ?? {},

@@ -20,6 +20,7 @@ import {
   readText,
   struct,
 } from "../../../plan/syntax/schema-kit.ts";
+import { MASTER_KINDS } from "./types.ts";
 
 /** A shape with more changes is not recorded, because every summary walks through all of them. */
 export const MAX_SHAPE_CHANGES = 2_000;
@@ -105,6 +106,9 @@ export const LOCUST = struct("A locustfile, which real Locust runs. The plan the
   pythonPath: optional(texts("The folders among `files` that hold modules. The publishing command fills this in.")),
   quitting: optional(
     flag("If true, each Python process fires `quitting` itself. The publishing command fills this in."),
+  ),
+  master: optional(
+    oneOf(MASTER_KINDS, "What the file expects of the command as its master. The publishing command fills this in."),
   ),
   shape: optional(
     choice("The file's `LoadTestShape`. The publishing command fills this in.", [RECORDED, LIVE], (input) =>

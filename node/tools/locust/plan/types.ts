@@ -7,6 +7,17 @@ declare module "../../../plan/types.ts" {
   }
 }
 
+/**
+ * What a locustfile expects of a master, by the names that it uses (runtime/python/loadswarm_locust/distributed.py).
+ * - `events`: it listens to the start and the end of the test, and may have been written for one process.
+ * - `runners`: it tells a master from a worker.
+ * - `data`: it also divides something among the workers, so the master numbers them and deals them their users.
+ */
+export const MASTER_KINDS = ["events", "runners", "data"] as const;
+export type MasterKind = (typeof MASTER_KINDS)[number];
+/** Agents below this protocol level cannot be workers. */
+export const MASTER_LEVEL = 3;
+
 /** From `atMs` after the start of the run, the swarm's number of Locust users moves towards `users`. */
 export interface UsersChange {
   readonly atMs: number;
@@ -36,6 +47,8 @@ export interface LocustSettings {
   readonly resetStats: boolean;
   /** If true, each process fires `quitting` with its own statistics. Otherwise that is left to the command. */
   readonly quitting?: boolean;
+  /** If this is set, the processes are workers, and the command that follows the run is their master. */
+  readonly master?: MasterKind;
   /** The number of processes on each agent. It is -1 for as many as it allows, and null if the agent decides. */
   readonly processes: number | null;
   readonly logLevel: string;

@@ -12,7 +12,7 @@ import type { Arena } from "../../../engine/recording/arena.ts";
 import type { Factor } from "../../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
-import type { SwarmUsers, Target } from "./messages.ts";
+import type { OwnMessage, SwarmUsers } from "./messages.ts";
 import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
 import { createWorkspace, type Workspace } from "./workspace.ts";
@@ -40,6 +40,8 @@ export class LocustRun implements ChildTest {
   readonly #options: LocustRunOptions;
   readonly #settings: Workspace["settings"];
   readonly #schedule: UserSchedule;
+  /** What each process has learnt from its master, for the one that replaces it. */
+  readonly #kept = new Map<number, unknown>();
   #isSharing = false;
 
   constructor(run: string, plan: Plan, { files }: RunInputs, options: LocustRunOptions) {
@@ -58,7 +60,12 @@ export class LocustRun implements ChildTest {
   }
 
   setup(index: number): object {
-    return { settings: this.#settings, index, guard: networksOf(this.#options.guard) };
+    return {
+      settings: this.#settings,
+      index,
+      guard: networksOf(this.#options.guard),
+      kept: this.#kept.get(index) ?? null,
+    };
   }
 
   usersAt(elapsedMs: number, factors: readonly Factor[]): SwarmUsers {
@@ -69,8 +76,9 @@ export class LocustRun implements ChildTest {
     return new BatchRecorder(arena, this.#plan, this.shown);
   }
 
-  onMessage(message: Target | { readonly kind: "wantsStatistics" }, index: number, run: RunControl): void {
-    if (message.kind !== "target") void this.#shareStatistics(run);
+  onMessage(message: OwnMessage, index: number, run: RunControl): void {
+    if (message.kind === "keep") this.#kept.set(index, message.kept);
+    else if (message.kind !== "target") void this.#shareStatistics(run);
     else if (index === 0) run.retarget((elapsedMs, isLate) => this.#schedule.retarget(message, elapsedMs, isLate));
   }
 

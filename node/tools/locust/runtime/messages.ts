@@ -39,6 +39,12 @@ export interface Batch extends ChildBatch {
   readonly spawned: number | null;
 }
 
+/** With "keep", a worker leaves its index and its deals to the process that may replace it (master_link.py). */
+export type OwnMessage =
+  | Target
+  | { readonly kind: "wantsStatistics" }
+  | { readonly kind: "keep"; readonly kept: unknown };
+
 /** The file has called `runner.start`, or its live shape has returned something new. */
 export interface Target {
   readonly kind: "target";

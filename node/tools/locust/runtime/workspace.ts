@@ -9,6 +9,12 @@ import { copyOf } from "../../../engine/child/process.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { LocustSettings } from "../plan/types.ts";
 
+/**
+ * A worker of Locust has the variables of its machine. These say how that machine reaches the network and whom it
+ * trusts, and each Python client follows its own rules for them.
+ */
+const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)$/i;
+
 export interface Workspace {
   readonly cwd: string;
   readonly env: Variables;
@@ -26,7 +32,8 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
   const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
   // Python would look below the new home for the packages of `pip install --user`.
   const fresh = { PATH: path, HOME: root, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
-  const base = python.isLocal ? process.env : fresh;
+  const network = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLE.test(name));
+  const base = python.isLocal ? process.env : { ...Object.fromEntries(network), ...fresh };
   const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
   return {
     cwd: join(root, locust.cwd),

@@ -143,6 +143,45 @@ class User(HttpUser):
     );
   });
 
+  it(
+    "takes -E, --csv-full-history, --expect-workers and a host without a scheme",
+    { skip: LOCUST_2.skip },
+    async () => {
+      const file = `
+from locust import HttpUser, constant, tag, task
+
+class User(HttpUser):
+    wait_time = constant(600)
+
+    @task
+    def once(self):
+        self.client.get(f"http://{self.host}/a")
+
+    @tag("rare")
+    @task(100)
+    def never(self):
+        self.client.get(f"http://{self.host}/never")
+`;
+      const results = [];
+      for (const start of [real, ours]) {
+        using target = await startTarget();
+        const cwd = folderWith({ "locustfile.py": file });
+        const flags = `-u 2 -r 10 -t 4 -E rare --csv r --csv-full-history --expect-workers 3 -H ${new URL(target.url).host}`;
+        const { code } = await start(`locust --headless --only-summary ${flags}`, { python: LOCUST_2.python, cwd });
+        const [header, ...rows] = readFileSync(join(cwd, "r_stats_history.csv"), "utf8").trim().split(/\r?\n/);
+        const last = rows.slice(-2).map((row) =>
+          row
+            .split(",")
+            .filter((_, i) => [2, 3, 17, 18].includes(i))
+            .join(),
+        );
+        results.push({ code, received: target.received, header, last });
+      }
+      assert.deepEqual(results[0].last, ["GET,/a,2,0", ",Aggregated,2,0"]);
+      assert.deepEqual(results[1], results[0]);
+    },
+  );
+
   it("does the same with Locust 1.1", { skip: LOCUST_1.skip }, async () => {
     const line = "Buyer -f shop.py --headless -u 3 --hatch-rate 100 -t 3s --csv r --only-summary --area west -T buy";
     const { actual, same } = await both(LOCUST_1.python, { ...FILES, "shop.py": SHOP }, line);

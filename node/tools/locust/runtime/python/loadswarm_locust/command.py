@@ -29,7 +29,6 @@ WITHOUT_LOAD = {
     "step_time": None,
     "otel": False,
 }
-LEVELS = {"debug": logging.DEBUG, "warn": logging.WARNING, "error": logging.ERROR}
 
 
 def fail(error: dict[str, Any]) -> NoReturn:
@@ -141,13 +140,10 @@ class Command:
         return changed
 
     def _create_runner(self, environment: Any) -> Any:
-        import gevent
+        from locust.runners import LocalRunner
 
-        from .swarm_runner import SwarmRunner
+        from .swarm_runner import Swarm
 
-        runner = environment.runner = SwarmRunner(environment)
-        if getattr(environment, "shape_class", None) is not None:
-            environment.shape_class.runner = runner
         # A shape may read these, and `main` fills them in only later.
         options = environment.parsed_options
         options.num_users = 1 if options.num_users is None else options.num_users
@@ -161,31 +157,24 @@ class Command:
             }
         )
         self._is_loaded = True
-        if not self._receive()["firesEvents"]:
-            for name in ("init", "quitting", "quit"):
-                if hasattr(environment.events, name):
-                    getattr(environment.events, name)._handlers.clear()
-        gevent.spawn(self._follow, runner).link_exception(lambda _greenlet: os._exit(2))
-        return runner
-
-    def _receive(self) -> pipe.Message:
-        message = pipe.receive()
-        if message is None:
+        resumed = pipe.receive()
+        if resumed is None:
             os._exit(1)
-        return message
+        if resumed["master"] is not None:
+            from .master import Master
 
-    def _follow(self, runner: Any) -> None:
-        while (message := self._receive())["type"] != "end":
-            if message["type"] == "run":
-                runner.begin_run()
-            elif message["type"] == "report":
-                runner.update(message)
-            elif "stream" in message:
-                print(message["text"], file=getattr(sys, message["stream"]))
-            else:
-                logging.getLogger(message["agent"]).log(LEVELS.get(message["level"], logging.INFO), message["text"])
-        self._wait_for_csv()
-        runner.end()
+            options.processes = getattr(self._given, "processes", None)
+            swarm: Swarm = Master(environment, resumed["master"], [action.dest for action in self._own_actions])
+        else:
+            environment.runner = LocalRunner(environment)
+            swarm = Swarm(environment.runner)
+        if getattr(environment, "shape_class", None) is not None:
+            environment.shape_class.runner = swarm.runner
+        for name in () if resumed["firesEvents"] else ("init", "quitting", "quit"):
+            if hasattr(environment.events, name):
+                getattr(environment.events, name)._handlers.clear()
+        swarm.follow(self._wait_for_csv)
+        return swarm.runner
 
     def _wait_for_csv(self) -> None:
         """Some versions write their CSV files only on a timer, and would lose the last report."""
@@ -210,5 +199,5 @@ def main() -> None:
     try:
         Command(job["ourFlags"]).run()
     except SystemExit as end:
-        pipe.send({"type": "exit", "code": end.code % 256 if isinstance(end.code, int) else int(end.code is not None)})
+        pipe.send({"type": "exit", "code": loading.exit_code_of(end.code)})
         raise

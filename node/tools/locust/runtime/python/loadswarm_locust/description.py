@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Any
 
+from .distributed import use_of_master
 from .project_files import ProjectFiles
 
 
@@ -42,6 +43,7 @@ def describe(
         **files,
         "locustfiles": locustfiles,
         "classes": classes,
+        "master": use_of_master(files["files"]),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }
 

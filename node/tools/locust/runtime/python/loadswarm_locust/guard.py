@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import errno
+import http.client
 import ipaddress
+import re
 import sys
 from typing import Any, Callable
+from urllib.parse import urlsplit
 
 import gevent
 from gevent import monkey
+from geventhttpclient.client import HTTPClient
 
 #: The results for this many addresses are remembered.
 MAX_REMEMBERED = 10_000
+#: A request to a proxy names the target in its first line.
+PROXY_REQUEST = re.compile(rb"(?:CONNECT |[A-Z]+ https?://)([^/?# ]+)\S* HTTP/1\.[01]\r\n")
 
 _getaddrinfo = monkey.get_original("socket", "getaddrinfo")
 
@@ -43,6 +49,7 @@ class Guard:
                 self._names.add(entry.lower().rstrip("."))
         self._on_refused = on_refused
         self._allowed: set[str] = set()
+        self._allowed_behind_proxy: set[str] = set()
         #: The name that each address was last resolved from.
         self._name_of: dict[str, str] = {}
 
@@ -66,6 +73,41 @@ class Guard:
 
         resolver.getaddrinfo = getaddrinfo
         sys.addaudithook(audit)
+        self._watch_proxies()
+
+    def _watch_proxies(self) -> None:
+        """The sockets show only the proxy, so requests, urllib and FastHttpUser are also asked for its target."""
+        connection_class: Any = http.client.HTTPConnection
+        client_class: Any = HTTPClient
+        send, create = connection_class.send, client_class.__init__
+
+        def checked_send(connection: Any, data: Any) -> Any:
+            if isinstance(data, bytes) and (line := PROXY_REQUEST.match(data)):
+                self._check_behind_proxy(urlsplit(f"//{line[1].decode('latin-1')}").hostname or "")
+            return send(connection, data)
+
+        def checked_create(client: Any, *args: Any, **kwargs: Any) -> None:
+            create(client, *args, **kwargs)
+            if client.use_proxy:
+                self._check_behind_proxy(client.host.strip("[]"))
+
+        connection_class.send, client_class.__init__ = checked_send, checked_create
+
+    def _check_behind_proxy(self, host: str) -> None:
+        """A name that only the proxy can resolve must be on the list itself."""
+        if host in self._allowed_behind_proxy:
+            return
+        addresses = [host] if _address(host) else _resolve(host)
+        is_listed = host.lower().rstrip(".") in self._names
+        if not (all(self._allows(each, host) for each in addresses) if addresses else is_listed):
+            self._refuse(host)
+        if len(self._allowed_behind_proxy) < MAX_REMEMBERED:
+            self._allowed_behind_proxy.add(host)
+
+    def _refuse(self, name: str) -> None:
+        self._on_refused(name)
+        # Libraries wrap this error and keep only its text, so the code that the agent reads is part of that.
+        raise PermissionError(errno.EACCES, f"TARGET_REFUSED: {name} is not allowed by --allow-target")
 
     def _check(self, host: Any) -> None:
         if not isinstance(host, str) or host in self._allowed:
@@ -73,9 +115,7 @@ class Guard:
         name = self._name_of.get(host, host)
         addresses = [host] if _address(host) else _resolve(host or "0.0.0.0")
         if not all(self._allows(each, name) for each in addresses):
-            self._on_refused(name)
-            # Libraries wrap this error and keep only its text, so the code that the agent reads is part of that.
-            raise PermissionError(errno.EACCES, f"TARGET_REFUSED: {name} is not allowed by --allow-target")
+            self._refuse(name)
         if _address(host) and len(self._allowed) < MAX_REMEMBERED:
             self._allowed.add(host)
 

@@ -1,4 +1,4 @@
-"""Loads locustfiles as the command `locust` does, up to an environment with a local runner."""
+"""Loads locustfiles as the command `locust` does, up to an environment with a runner."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import traceback
 import warnings
 from dataclasses import dataclass
 from types import ModuleType
-from typing import Any
+from typing import Any, Callable
 
 MIN_LOCUST_VERSION = (1, 1)
 
@@ -60,6 +60,11 @@ def import_locust() -> Any:
 
 def describe(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
+
+
+def exit_code_of(code: Any) -> int:
+    """Returns the status of a process that has passed `code` to `sys.exit`."""
+    return code % 256 if isinstance(code, int) else int(code is not None)
 
 
 def own_frames(tb: Any) -> list[traceback.FrameSummary]:
@@ -111,7 +116,11 @@ def import_files(paths: list[str]) -> list[ModuleType]:
     return modules
 
 
-def load(settings: dict[str, Any], modules: list[ModuleType] | None = None) -> Loaded:
+def load(
+    settings: dict[str, Any],
+    modules: list[ModuleType] | None = None,
+    create_runner: Callable[[Any], object] = lambda environment: environment.create_local_runner(),
+) -> Loaded:
     """Takes the plan's LocustSettings, of which only `files` is required. `modules` are the files, if imported."""
     locust = import_locust()
     sys.argv = ["locust"]
@@ -119,7 +128,9 @@ def load(settings: dict[str, Any], modules: list[ModuleType] | None = None) -> L
         sys.path[:0] = map(os.path.abspath, settings.get("pythonPath", []))
         modules = import_files(settings["files"])
     try:
-        return _assemble(locust, settings, modules)
+        loaded = _assemble(locust, settings, modules)
+        create_runner(loaded.environment)
+        return loaded
     except LoadError:
         raise
     except (Exception, SystemExit) as error:
@@ -163,7 +174,6 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
             environment.update_user_class(config)
     if getattr(options, "equal_weights", False):
         environment.assign_equal_weights()
-    environment.create_local_runner()
     return Loaded(environment, all_classes, parser, own_actions, modules)
 
 
@@ -254,6 +264,15 @@ def _converted(action: argparse.Action, value: Any) -> Any:
         return action.type(value)
     except (ValueError, TypeError, argparse.ArgumentTypeError) as error:
         raise LoadError(f"the option {action.dest} cannot be {value!r}: {error}", "Give it another value.") from None
+
+
+def start_opentelemetry(options: Any) -> None:
+    """Does for `--otel` what Locust's `main` does, which logs an error and goes on if a package is missing."""
+    if getattr(options, "otel", False):
+        from locust.opentelemetry import setup_opentelemetry
+
+        given = (options.locustfile, getattr(options, "profile", None))
+        setup_opentelemetry(*given[: len(inspect.signature(setup_opentelemetry).parameters)])
 
 
 def fire_init(loaded: Loaded) -> None:

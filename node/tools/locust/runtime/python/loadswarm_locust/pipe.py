@@ -14,6 +14,7 @@ _read: Callable[[int, int], bytes] = os.read
 _write: Callable[[int, bytes], int] = os.write
 _lock: ContextManager[Any] = nullcontext()
 _pending = bytearray()
+_unsent = bytearray()
 
 for _fd in (_IN, _OUT):
     # A program that the locustfile starts must not keep the pipes open.
@@ -27,6 +28,8 @@ def cooperate() -> None:
     from gevent import lock
     from gevent import os as gevent_os
 
+    if _read is gevent_os.nb_read:
+        return
     for fd in (_IN, _OUT):
         os.set_blocking(fd, False)
     _read, _write, _lock = gevent_os.nb_read, gevent_os.nb_write, lock.Semaphore()
@@ -47,15 +50,32 @@ def receive() -> Message:
     return json.loads(line)
 
 
-def send(message: Message) -> None:
-    data = json.dumps(message, separators=(",", ":"), default=str).encode() + b"\n"
+def _line(message: Message) -> bytes:
+    return json.dumps(message, separators=(",", ":"), default=str).encode() + b"\n"
+
+
+def _flush() -> None:
     with _lock:
-        while data:
-            data = data[_write(_OUT, data) :]
+        while _unsent:
+            del _unsent[: _write(_OUT, bytes(_unsent[:65536]))]
+
+
+def send(message: Message) -> None:
+    _unsent.extend(_line(message))
+    _flush()
+
+
+def send_soon(message: Message) -> None:
+    """Keeps the order of messages, but like Locust's sockets lets no other greenlet run before it returns."""
+    import gevent
+
+    if not _unsent:
+        gevent.spawn(_flush)
+    _unsent.extend(_line(message))
 
 
 def say_alive() -> None:
     """Sends a sign of life without letting another greenlet run, or nothing if that is not possible now."""
-    if not getattr(_lock, "locked", bool)():
+    if not _unsent and not getattr(_lock, "locked", bool)():
         with suppress(OSError):
             os.write(_OUT, b'{"kind":"alive"}\n')

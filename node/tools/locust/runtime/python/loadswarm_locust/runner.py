@@ -18,6 +18,7 @@ from locust import runners
 
 from . import pipe
 from .bounded_stats import bound_keys, forget_old_seconds
+from .deals import CIRCLE, holds, position_of
 from .loading import Loaded, LoadError
 from .mix import Mix
 from .results import Results
@@ -31,11 +32,9 @@ BATCH_SECONDS = 0.25
 LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
-#: User k belongs to the stripe that holds k times this number, as in node/plan/schedule/stripe.ts.
-PHI = 2654435769
 
 _SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
-_HAS_DISPATCHER = hasattr(runners, "UsersDispatcher")
+HAS_DISPATCHER = hasattr(runners, "UsersDispatcher")
 
 
 def capture_log(options: Any, results: Results) -> None:
@@ -68,7 +67,8 @@ class AgentRunner:
         #: The latest command of the kind "users", or None before the run has begun.
         self._wanted: Any = None
         #: The total and the stripe that the running users were chosen for.
-        self._applied: Any = {"total": 0, "stripe": None}
+        self._applied: Any = {"total": 0, "stripe": None, "deals": []}
+        self._deals: list[Any] = []
         self._spawned = None
         self._changed = Event()
         self._renewed = Event()
@@ -81,13 +81,14 @@ class AgentRunner:
         self._has_started = False
         self._last_timeout_seconds = 0.0
         self._process = psutil.Process()
-        self._view = ShapeView(
-            environment, lambda: self._wanted["total"], lambda: self._wanted["stripe"]["width"] == 2**32
-        )
+        self._view = ShapeView(environment, lambda: self._wanted["total"], self._has_all_statistics)
         bound_keys(environment.stats)
         runner.worker_index = setup["index"]
         runner.start = self._on_start
         runner.stop = runner.quit = self._on_quit
+
+    def _has_all_statistics(self) -> bool:
+        return bool(self._wanted["stripe"]["width"] == CIRCLE)
 
     def run(self, hosts: list[str]) -> None:
         if self._ending.is_set():
@@ -110,18 +111,21 @@ class AgentRunner:
 
     def _obey(self) -> None:
         while (command := pipe.receive()) is not None:
-            if command["kind"] == "lease":
-                self._lease_until = command["untilMs"] / 1000
-                self._renewed.set()
-            elif command["kind"] == "users":
-                self._wanted, self._start = command, command["startMs"] / 1000
-                self._changed.set()
-            elif command["kind"] == "statistics":
-                self._view.take(command["entries"])
-            else:
-                self._stop_all(self._timeout_seconds() if command["isGraceful"] else 0)
+            self._take(command)
         # The agent has died, so nobody would get the results of a last task or of on_stop.
         os._exit(1)
+
+    def _take(self, command: dict[str, Any]) -> None:
+        if command["kind"] == "lease":
+            self._lease_until = command["untilMs"] / 1000
+            self._renewed.set()
+        elif command["kind"] == "users":
+            self._wanted, self._start = command, command["startMs"] / 1000
+            self._changed.set()
+        elif command["kind"] == "statistics":
+            self._view.take(command["entries"])
+        else:
+            self._stop_all(self._timeout_seconds() if command["isGraceful"] else 0)
 
     def _timeout_seconds(self) -> float:
         return self._environment.stop_timeout or 0
@@ -167,31 +171,35 @@ class AgentRunner:
         self._runner.state = _SPAWNING
         environment.stats.clear_all()
         environment._filter_tasks_by_tags()
-        environment.events.test_start.fire(environment=environment)
+        self._fire("test_start")
         for each in environment.user_classes if environment.host else []:
             each.host = environment.host
         self._has_started = True
         if self._settings["shape"] == "live" and getattr(environment, "shape_class", None) is not None:
             self._runner.greenlet.spawn(self._tick_shape, environment.shape_class)
 
+    def _fire(self, event: str) -> None:
+        if hasattr(self._environment.events, event):
+            getattr(self._environment.events, event).fire(environment=self._environment)
+
     def _apply(self, wanted: Any) -> None:
         users, before = self._users, self._applied
         total = wanted["total"] if self._is_leased else 0
-        low, high = wanted["stripe"]["low"], wanted["stripe"]["low"] + wanted["stripe"]["width"]
-        is_same_share = wanted["stripe"] == before["stripe"]
-        self._applied = {**wanted, "total": total}
-        self._runner.target_user_count = wanted["target"]
+        stripe, deals = wanted["stripe"], self._deals
+        is_same_share = stripe == before["stripe"] and deals == before["deals"]
+        self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
-            lost = [k for k in users.running if k >= total or not low <= k * PHI % 2**32 < high]
+            lost = [k for k in users.running if k >= total or not holds(stripe, position_of(k, deals))]
             # A user that another agent takes over must not run twice, so it gets no time for its task.
             moved = {k for k in lost if k < wanted["total"]}
             users.stop(list(moved), 0)
             users.stop([k for k in lost if k not in moved], self._timeout_seconds())
         classes = self._mix.classes(total, wanted["layers"])
         # Each step of a ramp in Locust 2 also makes up for the users that have raised StopUser.
-        has_gaps = _HAS_DISPATCHER and total > before["total"] and users.forget_ended()
+        has_gaps = HAS_DISPATCHER and total > before["total"] and users.forget_ended()
         numbers = range(before["total"] if is_same_share and not has_gaps else 0, total)
-        new = [k for k in numbers if low <= k * PHI % 2**32 < high and k not in users.running and classes[k]]
+        new = [k for k in numbers if holds(stripe, position_of(k, deals)) and k not in users.running and classes[k]]
+        self._runner.target_user_count = self._target_count(wanted["target"], len(users.running) + len(new))
         for count, k in enumerate(new, 1):
             if self._environment.host:
                 classes[k].host = self._environment.host
@@ -203,6 +211,9 @@ class AgentRunner:
         elif self._is_leased and wanted["spawned"] != self._spawned:
             self._spawned = wanted["spawned"]
             self._complete_spawning(total)
+
+    def _target_count(self, of_swarm: int, _own: int) -> int:
+        return of_swarm
 
     def _complete_spawning(self, total: int) -> None:
         events = self._environment.events
@@ -252,24 +263,36 @@ class AgentRunner:
             self._users.leave()
 
     def _end(self) -> None:
-        environment, events = self._environment, self._environment.events
         has_begun = self._runner.state != runners.STATE_INIT
-        if has_begun and hasattr(events, "test_stopping"):
-            events.test_stopping.fire(environment=environment)
+        if has_begun:
+            self._fire("test_stopping")
         self._runner.final_user_classes_count = getattr(self._runner, "user_classes_count", {})
         self._runner.state = runners.STATE_CLEANUP
         self._users.stop(list(self._users.running), self._last_timeout_seconds)
         self._users.join()
         self._runner.state = runners.STATE_STOPPED
         try:
-            if has_begun:
-                events.test_stop.fire(environment=environment)
-            if self._settings.get("quitting"):
-                events.quitting.fire(environment=environment, reverse=True)
-                if hasattr(events, "quit"):
-                    events.quit.fire(exit_code=self._exit_code())
+            self._close(has_begun)
         except SystemExit as error:
             self._on_exit(SystemExit, error)
+
+    def _close(self, has_begun: bool) -> None:
+        """The users have stopped."""
+        if has_begun:
+            self._fire("test_stop")
+        if self._settings.get("quitting"):
+            self._fire_quitting()
+
+    def _fire_quitting(self) -> None:
+        events = self._environment.events
+        events.quitting.fire(environment=self._environment, reverse=True)
+        if hasattr(events, "quit"):
+            events.quit.fire(exit_code=self._exit_code())
+
+    def _outcome(self) -> tuple[Any, bool]:
+        """Returns the exit code that the file has set, and whether an exception was raised outside the users."""
+        has_unhandled = bool(getattr(locust.log, "unhandled_greenlet_exception", False))
+        return getattr(self._environment, "process_exit_code", None), has_unhandled
 
     def _exit_code(self) -> Any:
         environment = self._environment
@@ -290,7 +313,7 @@ class AgentRunner:
         # A call that blocks the whole process uses no CPU, but it holds up all users and this batch.
         busy_ms = 1000 * min(elapsed, max(busy - self._busy, elapsed - BATCH_SECONDS))
         self._batch_at, self._busy = now, busy
-        code = getattr(self._environment, "process_exit_code", None)
+        code, has_unhandled = self._outcome()
         batch = {
             "kind": "batch",
             "atMs": 1000 * now,
@@ -300,7 +323,7 @@ class AgentRunner:
             "residentBytes": self._process.memory_info().rss,
             "hasStarted": self._has_started,
             "exitCode": int(code) if isinstance(code, int) else None,
-            "hasUnhandled": bool(getattr(locust.log, "unhandled_greenlet_exception", False)),
+            "hasUnhandled": has_unhandled,
             "spawned": spawned,
             "isLast": is_last,
         }

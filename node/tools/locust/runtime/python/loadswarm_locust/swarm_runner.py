@@ -1,18 +1,24 @@
-"""The runner that Locust's `main` gets in `loadswarm locust`. It runs no user, and holds the swarm's statistics."""
+"""Fills the runner of the command, which runs no user, with the statistics of the swarm."""
 
 from __future__ import annotations
 
 import ast
+import logging
+import os
 import re
+import sys
 import time
-from typing import Any
+from typing import Any, Callable
 
+import gevent
 from gevent.event import Event
 from locust import log, runners, stats
 from locust.exception import CatchResponseError
 
 from . import pipe
 from .bounded_stats import forget_old_seconds
+
+LEVELS = {"debug": logging.DEBUG, "warn": logging.WARNING, "error": logging.ERROR}
 
 
 class Failure(Exception):
@@ -38,49 +44,74 @@ def error_of(text: str) -> Exception | str:
     return CatchResponseError(message) if call[1] == "CatchResponseError" else Failure(text, message)
 
 
-class SwarmRunner(runners.LocalRunner):  # type: ignore[misc]
-    def __init__(self, environment: Any) -> None:
-        self._user_count = 0
+class Swarm:
+    def __init__(self, runner: Any) -> None:
+        self.runner, self.stats, self.environment = runner, runner.stats, runner.environment
+        self.user_count = 0
+        #: This is true once the statistics are the final ones of a run.
+        self.is_complete = False
+        self._is_over = False
         self._updated_at = time.time()
-        self.is_over = False
-        super().__init__(environment)
-
-    @property
-    def user_count(self) -> int:
-        return self._user_count
-
-    def start(self, *_arguments: Any, **_options: Any) -> None:
-        """The plan starts the users."""
-
-    def start_shape(self) -> None:
-        """`main` waits for the shape, which the plan follows."""
-        self.shape_greenlet = self.greenlet.spawn(Event().wait)
+        type(runner).user_count = property(lambda _runner: self.user_count)
+        # The plan starts the users and follows the shape, for which `main` waits.
+        runner.start = lambda *_, **__: None
+        runner.start_shape = lambda: setattr(runner, "shape_greenlet", runner.greenlet.spawn(Event().wait))
+        runner.stop = runner.quit = lambda *_, **__: self.stop()
 
     def stop(self) -> None:
         """A listener of the file calls this, for example when the swarm's ratio of failures is too high."""
-        if not self.is_over:
+        if not self._is_over:
             pipe.send({"type": "stop"})
 
-    def quit(self) -> None:
-        self.stop()
+    def follow(self, before_end: Callable[[], None] = lambda: None) -> Any:
+        """Returns the greenlet that takes the command's messages, and at last lets `main` go on to its reports."""
+        greenlet = gevent.spawn(self._follow, before_end)
+        greenlet.link_exception(lambda _greenlet: os._exit(2))
+        return greenlet
 
-    def end(self) -> None:
-        """Lets `main` go on to its reports."""
-        self.is_over = True
-        self.greenlet.kill(block=False)
+    def _follow(self, before_end: Callable[[], None]) -> None:
+        while (message := pipe.receive()) is not None and message["type"] != "end":
+            if message["type"] == "run":
+                self.begin_run()
+            elif message["type"] == "report":
+                self.update(message)
+            elif message["type"] == "letter":
+                self.take(message)
+            elif message["type"] == "ended":
+                self.is_complete = True
+                self.end_run()
+            elif "stream" in message:
+                print(message["text"], file=getattr(sys, message["stream"]))
+            else:
+                logging.getLogger(message["agent"]).log(LEVELS.get(message["level"], logging.INFO), message["text"])
+        if message is None:
+            os._exit(1)
+        before_end()
+        self._is_over = True
+        self.runner.greenlet.kill(block=False)
 
     def begin_run(self) -> None:
         self.stats.clear_all()
-        self.exceptions: dict[int, Any] = {}
+        self.runner.exceptions = {}
+        self.is_complete = False
+
+    def end_run(self) -> None:
+        """Only a master has something to do here."""
+
+    def take(self, letter: dict[str, Any]) -> None:
+        """Only a master gets messages from the processes that run the users."""
+
+    def set_state(self, is_running: bool) -> None:
+        self.runner.state = runners.STATE_RUNNING if is_running else runners.STATE_STOPPED
 
     def update(self, report: dict[str, Any]) -> None:
         """Takes the totals of the run so far. Locust's own code derives the current rates and percentiles from them."""
         if self.stats.total.num_requests == 0:
             self.stats.total.start_time = self._updated_at = report["startedAt"]
         now = report["startedAt"] + report["durationSeconds"]
-        self.state = runners.STATE_RUNNING if report["isRunning"] else runners.STATE_STOPPED
-        self._user_count = report["users"]
-        self.final_user_classes_count = self._shares(report["peakUsers"])
+        self.set_state(report["isRunning"])
+        self.user_count = report["users"]
+        self.runner.final_user_classes_count = self._shares(report["peakUsers"])
         for entry in report["entries"]:
             self._fill(self.stats.get(entry["name"], entry["method"]), [entry], now)
         self._fill(self.stats.total, report["entries"], now)
@@ -92,12 +123,12 @@ class SwarmRunner(runners.LocalRunner):  # type: ignore[misc]
             log.unhandled_greenlet_exception = True
         for error in report["errors"]:
             self._count_error(error, now)
-        self.exceptions = {}
+        self.runner.exceptions = {}
         for each in report["exceptions"]:
             # Locust shows the message without the type and the place, and has one row for each traceback.
             message = re.sub(r"^\w+(: |(?= \(|$))| \([^()]+:\d+\)$", "", each["reason"])
             row = {"count": 0, "msg": message, "traceback": each["sample"], "nodes": {"local"}}
-            self.exceptions.setdefault(hash(each["sample"]), row)["count"] += each["count"]
+            self.runner.exceptions.setdefault(hash(each["sample"]), row)["count"] += each["count"]
 
     def _shares(self, users: int) -> dict[str, float]:
         """The HTML report draws the ratio of the tasks from these."""

@@ -1,4 +1,4 @@
-"""The process that runs an agent's share of the users. node/tools/locust/runtime/messages.ts defines what it is told."""
+"""The process that runs an agent's share of the users. ../../messages.ts defines what it is told."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import gc
 from contextlib import suppress
 
 from . import pipe
-from .loading import LoadError, fire_init, hosts_of, import_locust, load
+from .loading import LoadError, fire_init, hosts_of, import_locust, load, start_opentelemetry
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
 WANTED_OPEN_FILES = 1_048_576
@@ -32,14 +32,19 @@ def main() -> None:
         import_locust()
         gc.enable()
         from .guard import Guard
+        from .master_link import MasterLink
         from .results import Results
         from .runner import AgentRunner, capture_log
+        from .worker_runner import AgentWorker
 
         results = Results()
         Guard(setup["guard"], lambda host: results.refused.add(host)).install()
-        loaded = load(setup["settings"])
+        settings = setup["settings"]
+        link = MasterLink(settings["master"], setup["kept"]) if settings.get("master") else None
+        loaded = load(settings, create_runner=link.create_runner) if link else load(settings)
         capture_log(loaded.environment.parsed_options, results)
-        runner = AgentRunner(loaded, results, setup)
+        start_opentelemetry(loaded.environment.parsed_options)
+        runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
         fire_init(loaded)
         runner.run(hosts_of(loaded))
     except LoadError as error:

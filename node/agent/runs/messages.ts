@@ -1,0 +1,77 @@
+// Keeps a mailbox for each run whose processes exchange messages with a command, and reaches the mailboxes of other
+// agents on that command's behalf. The core knows nothing of them, so no load depends on a message.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { LoadswarmError } from "../../common/errors.ts";
+import { readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
+import { Mailbox, type MailPage, type MailRequest } from "../../engine/base/mailbox.ts";
+import type { CallNetwork } from "../../mesh/network.ts";
+import { toolOf } from "../../tools/table.ts";
+import type { KnownSwarm } from "../metrics/samples.ts";
+
+/** The letters that no command has come for are freed at this interval. */
+const SWEEP_MS = 300_000;
+/** An agent that leaves waits this long for the command to read its last letters. */
+const DRAIN_MS = 3000;
+
+export class AgentMessages {
+  readonly #network: CallNetwork;
+  readonly #swarm: KnownSwarm;
+  readonly #mailboxes = new Map<string, Mailbox>();
+  #sweeper: NodeJS.Timeout | undefined;
+
+  constructor(network: CallNetwork, swarm: KnownSwarm) {
+    this.#network = network;
+    this.#swarm = swarm;
+  }
+
+  /** Begins to respond to other agents. */
+  serve(): Promise<void> {
+    return this.#network.serve(async (bytes) => {
+      const { run, request } = JSON.parse(bytes.toString());
+      return Buffer.from(JSON.stringify(await this.#respond(String(run), readMailRequest(request))));
+    });
+  }
+
+  /** Returns null if the run is unknown or has no messages. */
+  mailboxOf(run: string): Mailbox | null {
+    const plan = this.#swarm.runs.get(run)?.spec.plan;
+    if (plan === undefined || toolOf(plan).hasMessages?.(plan) !== true) return null;
+    this.#sweeper ??= setInterval(() => this.#sweep(), SWEEP_MS).unref();
+    return this.#mailboxes.getOrInsertComputed(run, () => new Mailbox());
+  }
+
+  /** Passes a request to the mailbox of one member. Throws RUN_UNKNOWN, RUN_FIXED or UNREACHABLE. */
+  async exchange(run: string, member: string, request: MailRequest): Promise<MailPage> {
+    if (member === this.#swarm.self) return this.#respond(run, request);
+    try {
+      const to = this.#swarm.members.get(member);
+      if (to === undefined) throw new Error("it is no member of this swarm");
+      const response = await this.#network.call(to, Buffer.from(JSON.stringify({ run, request })));
+      return readMailPage(JSON.parse(response.toString()));
+    } catch (cause) {
+      const message = `no messages can be exchanged with that agent: ${(cause as Error).message}`;
+      throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);
+    }
+  }
+
+  /** Waits until the commands have the last letters. Call it when the processes have ended. */
+  async drain(): Promise<void> {
+    clearInterval(this.#sweeper);
+    const untilMs = performance.now() + DRAIN_MS;
+    while (performance.now() < untilMs && this.#mailboxes.values().some(({ isAwaited }) => isAwaited)) await sleep(50);
+  }
+
+  #respond(run: string, request: MailRequest): Promise<MailPage> {
+    const mailbox = this.mailboxOf(run);
+    if (mailbox !== null) return mailbox.respond(request);
+    throw new LoadswarmError("RUN_UNKNOWN", "this agent knows no such run with messages", "Check the id of the run.");
+  }
+
+  #sweep(): void {
+    for (const [run, mailbox] of this.#mailboxes) {
+      if (this.#swarm.runs.get(run) === undefined) this.#mailboxes.delete(run);
+      else if (!mailbox.isFollowed) mailbox.clear();
+    }
+  }
+}

@@ -1,0 +1,38 @@
+// Gives up on a run whose agents have not come within `--expect-workers-max-wait`.
+
+import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
+import type { Io } from "../../../common/io.ts";
+
+export class MaxWait {
+  hasGivenUp = false;
+  readonly #agents: number;
+  readonly #seconds: number;
+  readonly #io: Io;
+
+  /** As in Locust, 0 seconds mean no limit. */
+  constructor(agents: number, seconds: number, io: Io) {
+    [this.#agents, this.#seconds, this.#io] = [agents, seconds, io];
+  }
+
+  /** Returns `companion` with the watch added to it. */
+  watch(source: RunSource, companion: Companion): Companion {
+    if (this.#seconds <= 0) return companion;
+    let isWaiting = true;
+    const check = async (): Promise<void> => {
+      const members = await source.messages?.members();
+      if (!isWaiting || members === undefined || members.length >= this.#agents) return;
+      this.hasGivenUp = true;
+      this.#io.stderr.write(`Gave up waiting for workers to connect: ${members.length} of ${this.#agents} agents\n`);
+      await source.stop();
+    };
+    // If the swarm cannot be reached, the follower says so.
+    setTimeout(() => void check().catch(() => {}), 1000 * this.#seconds).unref();
+    return {
+      ...companion,
+      update(summary) {
+        isWaiting = summary.state === "scheduled";
+        companion.update?.(summary);
+      },
+    };
+  }
+}

@@ -1,0 +1,295 @@
+"""Makes the command's runner a real MasterRunner, whose socket to the workers is the pipe to the command.
+
+Locust's own code keeps `clients`, fires `worker_report` and calls the listeners of custom messages. The plan starts
+and stops the users, so the runner's methods for that are replaced.
+"""
+
+from __future__ import annotations
+
+import argparse
+import logging
+import time
+from types import SimpleNamespace
+from typing import Any, Callable
+
+import gevent
+from gevent.event import Event
+from gevent.queue import Queue
+from locust import runners
+from locust.rpc import Message
+
+from . import pipe, protocol
+from .deals import CIRCLE, WHOLE
+from .shape import change_of
+from .swarm_runner import Swarm
+from .users import note_unhandled
+
+#: All workers begin and end at the same instant. The master waits this long for the last of them to say so.
+MAX_SKEW_SECONDS = 3
+#: `test_stop` waits this long for the results of the last requests, which agents report once a second.
+MAX_RESULTS_WAIT_SECONDS = 4
+#: A worker that has been silent for this long is missing. Locust's three seconds are too few for relayed messages.
+MISSING_SECONDS = 10
+
+_SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
+logger = logging.getLogger("locust.runners")
+
+
+class _MasterOptions(argparse.Namespace):
+    """Shares all values with the options of Locust's `main`, which would wait for workers if it saw `master`."""
+
+    master = property(lambda _options: True)
+
+
+def _wait_until(condition: Callable[[], bool], seconds: float) -> bool:
+    until = time.monotonic() + seconds
+    while not condition() and time.monotonic() < until:
+        gevent.sleep(0.01)
+    return condition()
+
+
+class _Worker:
+    def __init__(self, place: tuple[str, int]) -> None:
+        #: The agent and the number of the process on it. A process that replaces another has the same place.
+        self.place = place
+        self.heard_at = time.monotonic()
+        self.stripe: dict[str, int] | None = None
+        self.is_ending = self.is_stopped = False
+
+
+class Master(Swarm):
+    def __init__(self, environment: Any, job: dict[str, Any], own_options: list[str]) -> None:
+        self._kind = job["kind"]
+        self._sent_options = [*own_options, "expect_workers", "tags", "exclude_tags"]
+        self._inbox = Queue()
+        self._is_initialised = Event()
+        options = _MasterOptions()
+        options.__dict__ = vars(environment.parsed_options)
+        options.expect_workers = job["workers"]
+        environment.parsed_options = options
+        runners.rpc = SimpleNamespace(Server=lambda *_: self)
+        # The statistics come from the swarm's results, which stay whole if a report is lost.
+        runners.setup_distributed_stats_event_listeners = lambda *_: None
+        runners.MasterRunner.heartbeat_worker = lambda _runner: self._mark_missing()
+        runners.MasterRunner.check_stopped = lambda _runner: None
+        super().__init__(environment.create_master_runner("*", 0))
+        self.runner.target_user_count = options.num_users
+        self.runner.start = self._on_start
+        self.runner.hatch_rate = self.runner.spawn_rate = options.spawn_rate
+        environment.events.init.add_listener(lambda **_: self._is_initialised.set())
+        self._forget_run()
+
+    def _forget_run(self) -> None:
+        self._workers: dict[str, _Worker] = {}
+        self._indexes: dict[tuple[str, int], int] = {}
+        self._deals: list[Any] = []
+        self._target: dict[str, Any] | None = None
+        self._starting = self._stopping = self._spawned = None
+        self._has_started = self._is_ending = False
+        self._reported_requests = 0
+
+    def begin_run(self) -> None:
+        """The console starts one run after another, each with new workers."""
+        if self._workers or self._starting is not None:
+            super().begin_run()
+            self._forget_run()
+            self.runner.clients.clear()
+            self.runner.state = runners.STATE_INIT
+
+    def take(self, letter: dict[str, Any]) -> None:
+        self._inbox.put(letter)
+
+    def set_state(self, is_running: bool) -> None:
+        """The workers tell the state sooner than the results do."""
+
+    def recv_from_client(self) -> tuple[str, Any]:
+        """This and `send_to_client` are the methods of Locust's `rpc.Server`."""
+        while True:
+            letter = self._inbox.get()
+            if isinstance(letter, Event):
+                letter.set()
+                continue
+            message = protocol.unpacked(letter["data"])
+            if message.type == protocol.HELLO:
+                self._welcome(message.node_id, (letter["member"], letter["process"]))
+            elif message.node_id in self._workers and not self._handle(self._workers[message.node_id], message):
+                return message.node_id, message
+
+    def send_to_client(self, message: Any) -> None:
+        if (worker := self._workers.get(message.node_id)) is not None:
+            member, process = worker.place
+            pipe.send_soon({"type": "post", "member": member, "process": process, "data": protocol.packed(message)})
+
+    def _tell(self, client_id: str, kind: str, data: Any) -> None:
+        self.send_to_client(Message(kind, data, client_id))
+
+    def _tell_all(self, kind: str, data: Any) -> None:
+        for client_id in list(self.runner.clients):
+            self._tell(client_id, kind, data)
+
+    def _welcome(self, client_id: str, place: tuple[str, int]) -> None:
+        for replaced in [each for each, worker in self._workers.items() if worker.place == place]:
+            del self._workers[replaced]
+            self.runner.clients.pop(replaced, None)
+        self._workers[client_id] = _Worker(place)
+        index = self._indexes.setdefault(place, len(self._indexes))
+        getattr(self.runner, "worker_indexes", {})[client_id] = index
+        self._tell(client_id, protocol.WELCOME, {"index": index})
+
+    def _handle(self, worker: _Worker, message: Any) -> bool:
+        """Returns False for a message that is Locust's to handle."""
+        worker.heard_at = time.monotonic()
+        kind, data = message.type, message.data
+        if kind == protocol.BEGIN:
+            worker.stripe = data["stripe"]
+            if self._starting is None:
+                self._starting = self._spawn(self._start, data["target"])
+            self._spawn(self._start_worker, message.node_id)
+        elif kind == protocol.STRIPE:
+            worker.stripe = data
+        elif kind == protocol.SPAWNED:
+            self._complete_spawning(message.node_id, data)
+        elif kind == protocol.HAND_OVER:
+            source, worker.stripe = worker.stripe, None
+            self._deal(source)
+        elif kind == protocol.ENDING:
+            worker.is_ending = True
+        elif kind == protocol.STOPPED:
+            worker.is_stopped = True
+            self._spawn(self._finish_worker, message.node_id)
+        else:
+            if kind == "stats":
+                self._reported_requests += data.get("stats_total", {}).get("num_requests", 0)
+            # Locust stops the test when its last worker quits, which is not needed if the run is ending anyway.
+            self._is_ending |= kind == "quit" and worker.is_ending and len(self._living()) <= 1
+            return False
+        return True
+
+    def _spawn(self, function: Callable[..., None], *arguments: Any) -> Any:
+        return self.runner.greenlet.spawn(function, *arguments)
+
+    def _living(self) -> list[_Worker]:
+        """Returns the workers in the order of their indexes."""
+        ids = [client.id for client in self.runner.clients.values() if client.state != runners.STATE_MISSING]
+        return sorted((self._workers[each] for each in ids), key=lambda worker: self._indexes[worker.place])
+
+    def _stripes(self) -> list[dict[str, int]]:
+        return [worker.stripe for worker in self._living() if worker.stripe and worker.stripe["width"] > 0]
+
+    def _deal(self, source: dict[str, int] | None) -> None:
+        if source and (stripes := self._stripes()):
+            self._deals.append([source, stripes])
+            self._tell_all(protocol.DEALS, self._deals)
+
+    def _start(self, target: int) -> None:
+        runner, environment = self.runner, self.runner.environment
+        self._is_initialised.wait()
+        _wait_until(lambda: sum(stripe["width"] for stripe in self._stripes()) >= CIRCLE, MAX_SKEW_SECONDS)
+        if self._kind == "data":
+            self._deal(WHOLE)
+        if runner.state != runners.STATE_INIT:
+            return
+        # Files count the workers by their order in `clients`, which in Locust is that of their indexes.
+        for client_id in sorted(runner.clients, key=lambda each: self._indexes[self._workers[each].place]):
+            runner.clients[client_id] = runner.clients.pop(client_id)
+        runner.target_user_count = target
+        environment.parsed_options.expect_workers = runner.worker_count
+        for each in environment.user_classes if environment.host else []:
+            each.host = environment.host
+        self._has_started = True
+        environment._filter_tasks_by_tags()
+        try:
+            environment.events.test_start.fire(environment=environment)
+        except Exception as error:
+            if type(error).__name__ == "StopTest":
+                logger.error(error)
+            else:
+                note_unhandled(error)
+            self.stop()
+        if runner.state == runners.STATE_INIT:
+            runner.state = _SPAWNING
+
+    def _start_worker(self, client_id: str) -> None:
+        gevent.wait([self._starting])
+        environment = self.runner.environment
+        if self.runner.state not in (_SPAWNING, runners.STATE_RUNNING):
+            return
+        options = {}
+        for name in self._sent_options:
+            value = getattr(environment.parsed_options, name, None)
+            # The worker has made any other value, such as a path, from the same text.
+            if value is None or isinstance(value, (bool, int, float, str)) or name in ("tags", "exclude_tags"):
+                options[name] = list(value) if isinstance(value, (set, tuple)) else value
+        self._tell(client_id, protocol.DEALS, self._deals)
+        if self._target is not None:
+            self._tell(client_id, protocol.TARGET, self._target)
+        self._tell(client_id, protocol.START, {"host": environment.host, "options": options})
+
+    def _complete_spawning(self, client_id: str, data: dict[str, Any]) -> None:
+        runner, events = self.runner, self.runner.environment.events
+        if client_id in runner.clients:
+            runner.clients[client_id].state = runners.STATE_RUNNING
+            runner.clients[client_id].user_classes_count = data["classes"]
+        if self._spawned is None or data["at"] > self._spawned:
+            self._spawned = data["at"]
+            self.user_count = runner.target_user_count = data["total"]
+            runner.spawning_completed = True
+            if runner.state in (_SPAWNING, runners.STATE_RUNNING):
+                hook = events.spawning_complete if hasattr(events, "spawning_complete") else events.hatch_complete
+                self._spawn(lambda: hook.fire(user_count=data["total"]))
+
+    def _on_start(self, user_count: int, spawn_rate: float = 1, *_: Any, **options: Any) -> None:
+        """Locust calls this too, before the run and with the same number when a worker joins."""
+        if self._has_started and user_count != self.runner.target_user_count:
+            self.runner.target_user_count = user_count
+            self._target = change_of((user_count, options.get("hatch_rate", spawn_rate), options.get("user_classes")))
+            self._tell_all(protocol.TARGET, self._target)
+
+    def stop(self) -> None:
+        if self.runner.state != runners.STATE_STOPPED:
+            self.runner.state = runners.STATE_STOPPING
+        if not self._is_ending:
+            super().stop()
+
+    def _finish_worker(self, client_id: str) -> None:
+        # If the others go on, the agent of this worker is leaving the swarm.
+        if _wait_until(lambda: all(worker.is_ending for worker in self._living()), MAX_SKEW_SECONDS):
+            self._is_ending = True
+            _wait_until(lambda: all(worker.is_stopped for worker in self._living()), float("inf"))
+            self._stop_once()
+        self._tell(client_id, protocol.FINISH, True)
+
+    def _stop_once(self) -> None:
+        if self._stopping is None:
+            self._stopping = self._spawn(self._fire_test_stop)
+        gevent.wait([self._stopping])
+
+    def _fire_test_stop(self) -> None:
+        runner, environment, events = self.runner, self.runner.environment, self.runner.environment.events
+        hooks = [getattr(events, name) for name in ("test_stopping", "test_stop") if hasattr(events, name)]
+        if self._has_started and any(hook._handlers for hook in hooks):
+            # After a reset, the results have fewer requests than the workers have reported.
+            seconds = 0 if self.is_complete else MAX_RESULTS_WAIT_SECONDS
+            _wait_until(lambda: runner.stats.total.num_requests >= self._reported_requests, seconds)
+            for hook in hooks:
+                hook.fire(environment=environment)
+                runner.state = runners.STATE_STOPPING
+        runner.state = runners.STATE_STOPPED
+
+    def end_run(self) -> None:
+        """Returns when the workers' last messages have been handled and `test_stop` has fired."""
+        self._is_ending = True
+        handled = Event()
+        self._inbox.put(handled)
+        # A listener that never returns would otherwise keep the reports from being written.
+        handled.wait(MISSING_SECONDS)
+        self._stop_once()
+
+    def _mark_missing(self) -> None:
+        while True:
+            gevent.sleep(1)
+            for client in self.runner.clients.values():
+                silent_seconds = time.monotonic() - self._workers[client.id].heard_at
+                if silent_seconds > MISSING_SECONDS and client.state != runners.STATE_MISSING and self._inbox.empty():
+                    logger.info("Worker %s failed to send heartbeat, setting state to missing.", client.id)
+                    client.state = runners.STATE_MISSING

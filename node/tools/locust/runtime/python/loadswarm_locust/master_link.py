@@ -1,0 +1,135 @@
+"""Makes a process that runs users a real WorkerRunner, whose socket to the master is the pipe to its agent."""
+
+from __future__ import annotations
+
+import random
+import time
+from types import SimpleNamespace
+from typing import Any, Callable
+
+import gevent
+from gevent.event import Event
+from gevent.queue import Queue
+from locust import runners
+from locust.rpc import Message
+
+from . import pipe, protocol
+from .loading import LoadError
+
+#: After its users have stopped, a worker waits this long for the master's `test_stop`, which may send it messages.
+MAX_FINISH_WAIT_SECONDS = 15
+#: A worker that finds no master takes a random index from this range, which no master reaches.
+OWN_INDEXES = (2**20, 2**48)
+#: The results of a run have these already.
+_NOT_SENT = {"exception", "logs"}
+#: These may wait for the master's next request, which keeps a large swarm from waking it all the time.
+_ROUTINE = {"heartbeat", "stats"}
+
+
+class MasterLink:
+    def __init__(self, kind: str, kept: dict[str, Any] | None) -> None:
+        """`kept` is what the process that this one replaces had learnt from the master."""
+        self.kind = kind
+        self.index: int | None = kept["index"] if kept else None
+        self.deals: list[Any] = kept["deals"] if kept else []
+        self.is_alone = False
+        self.on_deals: Callable[[], None] = lambda: None
+        self.on_target: Callable[[dict[str, Any]], None] = lambda _change: None
+        self._id = ""
+        self._inbox = Queue()
+        self._replies: dict[str, Any] = {}
+        self._changed = Event()
+        self._has_runner = Event()
+        self._is_acknowledged = False
+        pipe.cooperate()
+        self._reader = gevent.spawn(self._read)
+
+    def create_runner(self, environment: Any) -> None:
+        vars(environment.parsed_options).update(worker=True)
+        runners.rpc = SimpleNamespace(Client=self._connect)
+        # Locust's worker would quit after a minute without its master.
+        runners.WorkerRunner.heartbeat_timeout_checker = lambda _runner: None
+        environment.create_worker_runner("loadswarm", 0)
+        # Messages are handled only once the listeners of `init`, which register their types, wait or have ended.
+        self._has_runner.set()
+
+    def _read(self) -> None:
+        while (command := pipe.receive()) is not None:
+            self.take(command)
+
+    def stop_reading(self) -> None:
+        """From now on the caller reads the pipe, and passes on what is for `take`."""
+        self._reader.kill()
+
+    def take(self, command: dict[str, Any]) -> None:
+        if command["kind"] == "follower":
+            self.is_alone = not command["isPresent"]
+        elif (message := protocol.unpacked(command["data"])).node_id != self._id:
+            # This was meant for the process that this one replaces.
+            return
+        elif message.type == protocol.WELCOME:
+            self._replies[message.type] = message.data
+        else:
+            self._inbox.put(message)
+        self._changed.set()
+
+    def tell(self, kind: str, data: Any = None) -> None:
+        self.send(Message(kind, data, self._id))
+
+    def ask(self, kind: str, data: Any, reply: str, seconds: float = float("inf")) -> Any:
+        """Returns the master's reply, or None if the master is gone or the time is over."""
+        self.tell(kind, data)
+        until = time.monotonic() + seconds
+        while reply not in self._replies and not self.is_alone and time.monotonic() < until:
+            self._changed.clear()
+            self._changed.wait(1)
+        return self._replies.get(reply)
+
+    def begin(self, environment: Any, wanted: dict[str, Any]) -> None:
+        """Returns when the master has fired `test_start`, with what its listeners have changed."""
+        job = self.ask(protocol.BEGIN, {"stripe": wanted["stripe"], "target": wanted["target"]}, protocol.START)
+        if job is not None:
+            environment.host = job["host"]
+            vars(environment.parsed_options).update(job["options"])
+
+    def _connect(self, _host: str, _port: int, client_id: str) -> MasterLink:
+        self._id = client_id
+        welcome = self.ask(protocol.HELLO, None, protocol.WELCOME)
+        if welcome is not None:
+            self.index = welcome["index"]
+        elif self.index is None and self.kind == "data":
+            message = "the locustfile gets its data or its worker_index from the master, and no command follows the run"
+            raise LoadError(message, "Keep the command that has started the run alive.")
+        elif self.index is None:
+            self.index = random.SystemRandom().randrange(*OWN_INDEXES)
+        self._keep()
+        return self
+
+    def _keep(self) -> None:
+        pipe.send({"kind": "keep", "kept": {"index": self.index, "deals": self.deals}})
+
+    def send(self, message: Any) -> None:
+        """This and `recv` are the methods of Locust's `rpc.Client`."""
+        if message.type in _NOT_SENT or (self.is_alone and message.type == "heartbeat"):
+            return
+        post = {"kind": "post", "data": protocol.packed(message), "isUrgent": message.type not in _ROUTINE}
+        pipe.send_soon(post)
+
+    def recv(self) -> Any:
+        if not self._is_acknowledged and hasattr(runners.WorkerRunner, "connect_to_master"):
+            self._is_acknowledged = True
+            return Message("ack", {"index": self.index}, self._id)
+        self._has_runner.wait()
+        while True:
+            message = self._inbox.get()
+            if message.type == protocol.DEALS:
+                self.deals = message.data
+                self._keep()
+                self.on_deals()
+            elif message.type == protocol.TARGET:
+                self.on_target(message.data)
+            elif message.type in (protocol.START, protocol.FINISH):
+                self._replies[message.type] = message.data
+                self._changed.set()
+            elif message.type != "ack":
+                return message

@@ -1,0 +1,112 @@
+"""Adds to runner.py what a worker does with its master at the start and the end of a run."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from gevent.event import Event
+from locust import runners
+
+from . import pipe, protocol
+from .loading import Loaded
+from .master_link import MAX_FINISH_WAIT_SECONDS, MasterLink
+from .results import Results
+from .runner import HAS_DISPATCHER, AgentRunner
+
+
+class AgentWorker(AgentRunner):
+    def __init__(self, loaded: Loaded, results: Results, setup: dict[str, Any], link: MasterLink) -> None:
+        super().__init__(loaded, results, setup)
+        self._link = link
+        self._deals = link.deals
+        self._runner.worker_index = link.index
+        self._runner.stop = lambda: self._on_quit(hands_over=False)
+        #: The agent has told this process to end. A worker that has quit by itself stays until then.
+        self._dismissed = Event()
+        self._is_graceful = True
+        self._has_quit = False
+        self._final_outcome: tuple[Any, bool] | None = None if link.kind == "events" else (None, False)
+        link.on_deals = self._on_deals
+        link.on_target = lambda change: pipe.send({"kind": "target", **change})
+
+    def run(self, hosts: list[str]) -> None:
+        self._link.stop_reading()
+        super().run(hosts)
+
+    def _has_all_statistics(self) -> bool:
+        """A worker resets its statistics with each report."""
+        return False
+
+    def _on_deals(self) -> None:
+        self._deals = self._link.deals
+        self._changed.set()
+
+    def _take(self, command: dict[str, Any]) -> None:
+        if command["kind"] in ("letter", "follower"):
+            self._link.take(command)
+            return
+        if command["kind"] == "end":
+            self._is_graceful = command["isGraceful"]
+            self._dismissed.set()
+        elif command["kind"] == "users" and self._wanted and command["stripe"] != self._wanted["stripe"]:
+            self._link.tell(protocol.STRIPE, command["stripe"])
+        super()._take(command)
+
+    def _begin(self) -> None:
+        self._link.begin(self._environment, self._wanted)
+        super()._begin()
+        self._runner.worker_state = self._runner.state
+
+    def _fire(self, event: str) -> None:
+        # Locust 1 fires the events of a test only on the master.
+        if HAS_DISPATCHER:
+            super()._fire(event)
+
+    def _target_count(self, of_swarm: int, own: int) -> int:
+        """A worker of Locust knows only its own users, and files divide rates by their number."""
+        return of_swarm if self._link.kind == "events" else own
+
+    def _complete_spawning(self, total: int) -> None:
+        self._runner.worker_state = runners.STATE_RUNNING
+        classes = getattr(self._runner, "user_classes_count", {})
+        self._link.tell(protocol.SPAWNED, {"at": self._spawned, "total": total, "classes": classes})
+        super()._complete_spawning(total)
+
+    def _on_quit(self, hands_over: bool = True) -> None:
+        """As in Locust, this ends one worker, and the master ends the run after the last."""
+        if self._link.kind != "events" and not self._link.is_alone and not self._ending.is_set():
+            self._has_quit = True
+            self._stop_all(self._timeout_seconds())
+            if hands_over:
+                self._link.tell(protocol.HAND_OVER)
+        super()._on_quit()
+
+    def _on_exit(self, kind: Any, error: BaseException, tb: Any = None) -> None:
+        is_running = not self._ending.is_set()
+        super()._on_exit(kind, error, tb)
+        if is_running:
+            self._final_outcome = super()._outcome()
+
+    def _outcome(self) -> tuple[Any, bool]:
+        """The master decides the exit code. A file that was written for one process may also set it in a task."""
+        return self._final_outcome or super()._outcome()
+
+    def _end(self) -> None:
+        if not self._has_quit:
+            self._link.tell(protocol.ENDING)
+        super()._end()
+        while self._has_quit and not self._dismissed.wait(1):
+            if self._link.is_alone:
+                pipe.send({"kind": "quit"})
+                break
+
+    def _close(self, has_begun: bool) -> None:
+        self._final_outcome = self._outcome()
+        if not self._has_quit:
+            self._runner._send_stats()
+            self._link.ask(protocol.STOPPED, None, protocol.FINISH, MAX_FINISH_WAIT_SECONDS * self._is_graceful)
+        if has_begun:
+            self._fire("test_stop")
+        self._runner._send_stats()
+        self._runner.greenlet.kill(block=False)
+        self._fire_quitting()
