@@ -19,16 +19,21 @@ export function installInto(folder: string): string {
   return join(root, "node", "package", "launcher.mjs");
 }
 
+/** Installs the package for `installedCommand`. `change` gets the package's folder before the bundles are made. */
+export function install(change?: (root: string) => void): string {
+  const folder = (home = mkdtempSync(join(tmpdir(), "loadswarm-bench-")));
+  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+  installInto(folder);
+  change?.(join(folder, "node_modules", "loadswarm"));
+  // The first start makes the bundles.
+  const [program, ...args] = installedCommand();
+  execFileSync(program, [...args, "--version"]);
+  return folder;
+}
+
 /** Returns the start of a command line. `nodeFlags` are passed to Node. */
 export function installedCommand(nodeFlags: readonly string[] = []): [string, ...string[]] {
-  if (home === undefined) {
-    const folder = (home = mkdtempSync(join(tmpdir(), "loadswarm-bench-")));
-    process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-    installInto(folder);
-    // The first start makes the bundles.
-    const [program, ...args] = installedCommand();
-    execFileSync(program, [...args, "--version"]);
-  }
+  home ??= install();
   const launcher = join(home, "node_modules", "loadswarm", "node", "package", "launcher.mjs");
   return ["env", `XDG_CACHE_HOME=${home}`, process.execPath, ...nodeFlags, launcher];
 }

@@ -40,6 +40,14 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --rate 20000  --seconds 1500
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
+  swarm       Measure what real agents cost while they form a swarm, are idle and run a plan, and judge the run by
+              nginx's log. Each agent gets a network namespace, so this needs root.
+              --agents 6  --rate (60 for each agent)  --seconds 45  --idle 20 (seconds; 0 skips it)
+              --kill N and --join N kill and add agents during the run, and --files gives the plan a table of 1 MB.
+              --delay SECONDS gives a small machine time to start all load threads before the run.
+              --first N starts only N agents at once, and then doubles the swarm until it is whole.
+              --per-process N lets N agents share a process, if memory is short.
+              --slower N slows time down N times, and --logs DIR keeps the logs and the summary.
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
@@ -51,7 +59,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   console     Measure the size of the console, the time until its charts appear, and what it costs its agent.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
-/** These benchmarks are loaded on demand, because each brings a client library. */
+/** These benchmarks are loaded on demand, because each brings a client library or a testbed. */
 const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean | void> }>>> = {
   ws: () => import("./protocols/ws.ts"),
   grpc: () => import("./protocols/grpc.ts"),
@@ -60,10 +68,13 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
   libraries: () => import("./libraries/compare.ts"),
+  swarm: () => import("./swarm/swarm.ts"),
 };
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
+  // The benchmark of the swarm reads its own options.
+  args: process.argv.slice(2).filter((arg, i) => process.argv[2] !== "swarm" || i === 0 || arg === "--help"),
   options: {
     only: { type: "string" },
     tools: { type: "string" },

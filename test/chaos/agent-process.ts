@@ -29,6 +29,24 @@ export interface AgentOptions {
   readonly logFile: string;
   /** The path of the program to run. The default is this repository's entry point. */
   readonly main?: string;
+  /** The start of a command line that replaces `main`, and brings its own compile cache. */
+  readonly command?: readonly [string, ...string[]];
+  readonly readyMs?: number;
+  /** Each host runs this many agents in one process, on consecutive ports. `command` must understand `--and`. */
+  readonly perProcess?: number;
+}
+
+function argumentsOf({ host, name, join, keyFile, target, perProcess = 1 }: AgentOptions): string[] {
+  const offsets = Array.from({ length: perProcess }, (_, i) => i);
+  const seeds = join.flatMap(({ ip }) => offsets.map((i) => `${ip}:${MESH_PORT + i}`));
+  return offsets
+    .flatMap((i) => [
+      i === 0 ? ["agent", "--name", name] : ["--and", "agent", "--name", `${name}-${i}`],
+      ["--listen", `${host.ip}:${MESH_PORT + i}`, "--api", `127.0.0.1:${API_PORT + i}`],
+      ["--workers", "1", "--swarm-key", keyFile, "--allow-target", target, "--json"],
+      seeds.length > 0 ? ["--join", seeds.join(",")] : [],
+    ])
+    .flat();
 }
 
 export class AgentProcess {
@@ -47,12 +65,14 @@ export class AgentProcess {
   /** Starts an agent and resolves when it is ready. @throws if the agent exits first or takes more than a minute */
   static async start(net: Netns, options: AgentOptions): Promise<AgentProcess> {
     const { host, name } = options;
-    const args = ["agent", "--listen", `${host.ip}:${MESH_PORT}`, "--api", `127.0.0.1:${API_PORT}`, "--name", name];
-    args.push("--workers", "1", "--swarm-key", options.keyFile, "--allow-target", options.target, "--json");
-    if (options.join.length > 0) args.push("--join", options.join.map(({ ip }) => `${ip}:${MESH_PORT}`).join(","));
+    const args = argumentsOf(options);
     const log = openSync(options.logFile, "a");
-    const child = net.spawn(host, process.execPath, [options.main ?? MAIN, ...args], {
-      env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: COMPILE_CACHE, LOADSWARM_HISTORY_RUNS: "0", ...sameTime() },
+    const [program, ...first] = options.command ?? [process.execPath, options.main ?? MAIN];
+    const cache = options.command === undefined ? { NODE_COMPILE_CACHE: COMPILE_CACHE } : {};
+    // NODE_OPTIONS lets a profiler see the agents' functions.
+    const { PATH, NODE_OPTIONS } = process.env;
+    const child = net.spawn(host, program, [...first, ...args], {
+      env: { PATH, NODE_OPTIONS, ...cache, LOADSWARM_HISTORY_RUNS: "0", ...sameTime() },
       stdio: ["ignore", "pipe", log],
     });
     closeSync(log);
@@ -60,7 +80,9 @@ export class AgentProcess {
     const ready = await Promise.race([
       once(createInterface(child.stdout!), "line") as Promise<[string]>,
       once(child, "exit").then(() => Promise.reject(failed("exited before it was ready"))),
-      sleep(READY_MS, null, { ref: false }).then(() => Promise.reject(failed("was not ready in time"))),
+      sleep(options.readyMs ?? READY_MS, null, { ref: false }).then(() =>
+        Promise.reject(failed("was not ready in time")),
+      ),
     ]);
     return new AgentProcess(host, (JSON.parse(ready[0]) as { member: string }).member, child);
   }
@@ -94,6 +116,11 @@ export class AgentProcess {
 
   /** Sends a request to the agent's API. @throws unless a 2xx response arrives in time */
   async request<T>(method: "GET" | "POST", path: string, body = ""): Promise<T> {
+    return JSON.parse(await this.text(method, path, body)) as T;
+  }
+
+  /** Does the same for a response that is not JSON. */
+  async text(method: "GET" | "POST", path: string, body = ""): Promise<string> {
     const outgoing = request({
       host: this.host.ip,
       port: API_PORT,
@@ -107,7 +134,7 @@ export class AgentProcess {
     const [response] = (await once(outgoing, "response")) as [IncomingMessage];
     const responseText = await text(response);
     if (response.statusCode! >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${responseText}`);
-    return JSON.parse(responseText) as T;
+    return responseText;
   }
 
   /** Returns the sorted ids of the members that this agent considers alive, or null if the agent does not respond. */

@@ -145,6 +145,7 @@ const MAY_IMPORT: Record<string, string[]> = {
     "node/cli/",
     "node/loader/",
     "test/support/",
+    "test/chaos/",
   ],
   dashboards: [],
   examples: [],
