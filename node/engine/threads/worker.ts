@@ -114,8 +114,9 @@ function wake(): void {
   immediate ??= setImmediate(loop);
 }
 
+/** Rounding down would wake the thread twice for each arrival, and the second tick would come no sooner. */
 function sleepMs(untilDueMs: number): number {
-  return Math.min(MAX_SLEEP_MS, Math.max(TICK_MS, Math.floor(untilDueMs)));
+  return Math.min(MAX_SLEEP_MS, Math.max(TICK_MS, Math.ceil(untilDueMs)));
 }
 
 function finish(run: RunLoad): void {
