@@ -79,11 +79,15 @@ describe("an agent with tokens behind an ingress", () => {
     }
   });
 
-  it("refuses a read-only token on every changing route and for plans, samples and the result of setup, and on no other", async () => {
+  it("refuses a read-only token on every changing route and for plans, samples, messages and the result of setup, and on no other", async () => {
     for (const [method, url] of routes.filter(([, url]) => !url.endsWith("/events"))) {
       const { status } = await send(url, method, bearer(VIEWER));
       assert.notEqual(status, 401);
-      assert.equal(status === 403, method !== "GET" || /\/(setup|plan|samples)$/.test(url), `${method} ${url}`);
+      assert.equal(
+        status === 403,
+        method !== "GET" || /\/(setup|plan|samples|messages)$/.test(url),
+        `${method} ${url}`,
+      );
     }
   });
 
