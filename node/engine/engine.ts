@@ -91,7 +91,8 @@ export class LoadEngine {
    * `release`. It rejects if they cannot be started.
    */
   async prepareRun(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
-    if (!this.#closing.signal.aborted) await this.#processEngineOf(plan)?.prepare(run, plan, inputs);
+    if (this.#closing.signal.aborted) return;
+    await (this.#processEngineOf(plan)?.prepare(run, plan, inputs) ?? this.preloadFlows(plan));
   }
 
   /**
