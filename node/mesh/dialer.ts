@@ -4,6 +4,7 @@
 import { peerIdFromString } from "@libp2p/peer-id";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
 import type { MemberRecord } from "../core/records.ts";
+import { isLoopbackAddress } from "./addresses.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
 import { JoinWarnings } from "./join-warnings.ts";
@@ -23,8 +24,13 @@ const REDISCOVER_MS = 5000;
  * load.
  */
 const REDISCOVER_NAMES_MS = 60_000;
-/** The number of seed addresses dialled per round. They are chosen at random from what may be thousands of pods. */
+/** The most seed addresses dialled per round. They are chosen at random from what may be thousands of pods. */
 const SEEDS_PER_ROUND = 8;
+/**
+ * A round ends when this many seeds have responded. Each handshake costs both sides about 20 ms, and agents that each
+ * link to three random others are almost surely connected (Fenner and Frieze, 1982).
+ */
+const LINKS_PER_ROUND = 3;
 /**
  * How often (+-50 %) a shared address is dialled again although it led to a member or to this agent itself. Otherwise
  * agents behind one load balancer could remain separate swarms forever. A handshake with oneself costs 20 ms.
@@ -51,6 +57,8 @@ export interface DialerOptions {
   isMember(peer: string): boolean;
   /** Returns true if the peer advertises this address. */
   isAt(peer: string, address: string): boolean;
+  /** Returns the addresses that the members of the agreed view advertise. */
+  memberAddresses?(): ReadonlySet<string> | undefined;
   /** Called when a dial to a member was refused at all of its addresses, which means that its process is gone. */
   refused(peer: string): void;
 }
@@ -149,24 +157,30 @@ export class Dialer {
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
-    const candidates = addresses.filter((address) => !this.#own.has(address) && !this.#isKnown(address));
+    // Without this, each agent would in time shake hands with every other, only to find that it is a member.
+    const ofMembers = alone ? undefined : this.#options.memberAddresses?.();
+    // A member on another machine may advertise the same loopback address as a seed on this one.
+    const isOfMember = (address: string): boolean => ofMembers?.has(address) === true && !isLoopbackAddress(address);
+    const candidates = addresses.filter((one) => !isOfMember(one) && !this.#own.has(one) && !this.#isKnown(one));
     this.#warnings.retain(candidates.map(hostPortOf));
-    const chosen = new Set(sample(candidates, SEEDS_PER_ROUND));
+    const chosen = sample(candidates, SEEDS_PER_ROUND);
     if (now >= this.#nextRecheckMs) {
       this.#nextRecheckMs = now + (alone ? RECHECK_ALONE_MS : RECHECK_MS) * (0.5 + Math.random());
-      for (const address of sample(
-        addresses.filter((one) => this.#isShared(one)),
-        1,
-      ))
-        chosen.add(address);
+      const shared = addresses.filter((one) => this.#isShared(one) && !chosen.includes(one));
+      chosen.unshift(...sample(shared, 1));
     }
-    await Promise.all(Array.from(chosen, (address) => this.#dialSeed(address)));
+    await Promise.all(Array.from({ length: LINKS_PER_ROUND }, () => this.#dialUntilFound(chosen)));
     if (this.#stopped || this.#links.count() > 0) return;
     this.#warnings.warnOfHandshakes(true, performance.now());
     this.#warnings.warnOfSilence([...join, ...joinNames].map(hostPortText), failed, performance.now());
   }
 
-  async #dialSeed(address: string): Promise<void> {
+  /** Takes one address after the other from the list, until an agent responds. */
+  async #dialUntilFound(addresses: string[]): Promise<void> {
+    while (addresses.length > 0 && !this.#stopped) if (await this.#dialSeed(addresses.shift()!)) return;
+  }
+
+  async #dialSeed(address: string): Promise<boolean> {
     try {
       const signal = AbortSignal.timeout(SEED_DIAL_TIMEOUT_MS);
       const { remotePeer } = await this.#host.dial(multiaddr(address), { signal });
@@ -174,11 +188,13 @@ export class Dialer {
       this.#found.set(address, remotePeer.toString());
       this.#own.delete(address);
       this.#warnings.dialled(hostPortOf(address), false);
+      return true;
     } catch (cause) {
       // An agent that has passed the handshake before has the right key, so its silence means that it is stalled.
       const isStalled = this.#found.has(address) && isTimeout(cause);
       if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
+      return false;
     }
   }
 

@@ -159,6 +159,7 @@ export class Mesh implements Network {
       hasKey: this.#options.swarmKey !== null,
       isMember: (peer) => events.isMember(peer),
       isAt: (peer, address) => events.isAt(peer, address),
+      memberAddresses: () => events.memberAddresses?.(),
       refused: (peer) => events.refused(peer),
     });
     this.#dialer.start();

@@ -99,6 +99,8 @@ export interface NetworkEvents {
   wasMember?(peer: MemberId): boolean;
   /** Returns true if the peer advertises this address. */
   isAt(peer: MemberId, address: string): boolean;
+  /** Returns the addresses that the members of the agreed view advertise. */
+  memberAddresses?(): ReadonlySet<string>;
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
   /** Called when a dial was refused, which means that the member's process is gone. */

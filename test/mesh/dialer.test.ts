@@ -198,6 +198,11 @@ describe("a seed address at which a peer has responded", () => {
     });
   }
 
+  it("is never dialled by an agent with links if a member advertises it", async () => {
+    const memberAddresses = () => new Set(["/ip4/192.0.2.1/tcp/7400"]);
+    assert.equal(await dialsToSeed(1, () => "b", { memberAddresses }), 0);
+  });
+
   const self = (): never => {
     throw new Error("Can not dial self");
   };

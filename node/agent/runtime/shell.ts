@@ -121,6 +121,11 @@ export class Shell implements NetworkEvents {
     return this.machine.members.get(peer)?.addresses.includes(address) ?? false;
   }
 
+  memberAddresses(): ReadonlySet<string> {
+    const members = this.machine.members.all().filter(({ id }) => this.isMember(id));
+    return new Set(members.flatMap(({ addresses }) => addresses));
+  }
+
   linkUp(peer: string): void {
     this.input({ kind: "linkUp", peer });
   }
