@@ -1,8 +1,9 @@
 // Chooses the proxy for pushes of metrics and for requests for credentials, from the variables that Go's programs read.
 
-import { BlockList, isIP, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { Client, type Dispatcher, Pool, ProxyAgent } from "undici";
 import { invalidConfig } from "./errors.ts";
+import { isExempted } from "./no-proxy.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 export interface TlsOptions {
@@ -22,8 +23,9 @@ export function proxyFor(url: URL, env: Environment): string | null {
   const read = (variable: string): string => env[variable] || env[variable.toLowerCase()] || "";
   // Plain HTTP to this machine is a sidecar or a local receiver, and its credentials must not leave the machine.
   const exempt = [read("NO_PROXY"), NEVER_PROXIED, isSecure ? "" : LOOPBACK].join(",").toLowerCase();
+  const address = { host: url.hostname.replace(/^\[|\]$|\.$/g, ""), port: Number(url.port || (isSecure ? 443 : 80)) };
   const given = read(name).trim();
-  if (given === "" || exempt.split(/[\s,]+/).some((entry) => entry !== "" && covers(entry, url))) return null;
+  if (given === "" || exempt.split(/[\s,]+/).some((entry) => isExempted(entry, address))) return null;
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
   if (proxy !== null && /^https?:$/.test(proxy.protocol) && !/%(?![\da-f]{2})/i.test(proxy.href)) return proxy.href;
   // The value is not quoted, because it may hold a password.
@@ -31,22 +33,6 @@ export function proxyFor(url: URL, env: Environment): string | null {
     `${name} is not the URL of an HTTP proxy`,
     `write http://[USER:PASSWORD@]HOST:PORT with percent-encoding, or add ${url.hostname} to NO_PROXY`,
   );
-}
-
-/** An entry of NO_PROXY is `*`, an address block, or an address or a domain with an optional port. */
-function covers(entry: string, { hostname, port, protocol }: URL): boolean {
-  const host = hostname.replace(/^\[|\]$|\.$/g, "");
-  const [, name = entry, wantedPort] = /^\[(.*)\](?::(\d+))?$/.exec(entry) ?? /^([^:]*):(\d+)$/.exec(entry) ?? [];
-  if (wantedPort !== undefined && wantedPort !== (port || (protocol === "https:" ? "443" : "80"))) return false;
-  const [address = "", prefix] = name.split("/");
-  const version = isIP(address);
-  if (version === 0) return name === "*" || host === name || host.endsWith(name.replace(/^\*?\.?/, "."));
-  const [family, maxBits] = version === 4 ? (["ipv4", 32] as const) : (["ipv6", 128] as const);
-  const bits = prefix === undefined ? maxBits : /^\d+$/.test(prefix) ? Number(prefix) : Number.NaN;
-  if (isIP(host) !== version || !(bits <= maxBits)) return false;
-  const block = new BlockList();
-  block.addSubnet(address, bits, family);
-  return block.check(host, family);
 }
 
 /** Returns the connections to one origin. `tls` applies to that origin, and never to the proxy. */

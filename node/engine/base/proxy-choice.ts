@@ -1,6 +1,6 @@
 // Decides which proxy of a plan carries the connections for a URL.
 
-import { BlockList, isIP } from "node:net";
+import { isExempted } from "../../common/no-proxy.ts";
 import type { Plan, Proxies, ProxiedScheme } from "../../plan/types.ts";
 import { type Address, addressOf } from "./hosts.ts";
 
@@ -26,9 +26,12 @@ export function proxiedSchemeOf(proxies: Proxies, url: URL): ProxiedScheme | nul
   const scheme = /^((?:http|ws)s?):$/.exec(url.protocol)?.[1] as ProxiedScheme | undefined;
   if (scheme === undefined || proxies[scheme] === undefined) return null;
   const address = addressOf(url);
-  if (proxies.loopback === false && (address.host === "localhost" || LOOPBACK.some((each) => isMatch(each, address))))
+  if (
+    proxies.loopback === false &&
+    (address.host === "localhost" || LOOPBACK.some((each) => isExempted(each, address)))
+  )
     return null;
-  return proxies.except?.split(",").some((entry) => isMatch(entry.trim().toLowerCase(), address)) ? null : scheme;
+  return proxies.except?.split(",").some((entry) => isExempted(entry.trim().toLowerCase(), address)) ? null : scheme;
 }
 
 /** Returns the address of the proxy for a URL, or null if it has none. */
@@ -41,26 +44,4 @@ export function proxyAddressFor({ proxy, proxies }: Settings, url: URL): Address
 export function addressOfProxy(url: URL): Address {
   const address = addressOf(url);
   return url.protocol.startsWith("socks") && url.port === "" ? { ...address, port: DEFAULT_SOCKS_PORT } : address;
-}
-
-/** Matches an entry of NO_PROXY as Go's package httpproxy does. A malformed entry matches nothing. */
-function isMatch(entry: string, { host, port }: Address): boolean {
-  if (entry === "*") return true;
-  const [, block, bits] = /^(.+)\/(\d{1,3})$/.exec(entry) ?? [];
-  if (block !== undefined) return isInBlock(host, block, Number(bits));
-  const [, inBrackets, plain, wantedPort] = /^(?:\[(.+)\]|([^:]*)):(\d*)$/.exec(entry) ?? [];
-  const name = inBrackets ?? plain ?? entry;
-  if (name === "" || (wantedPort && wantedPort !== String(port))) return false;
-  if (isIP(name) !== 0) return isInBlock(host, name, isIP(name) === 4 ? 32 : 128);
-  if (isIP(host) !== 0) return false;
-  const domain = name.replace(/^\*\./, ".");
-  return domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`);
-}
-
-function isInBlock(host: string, block: string, bits: number): boolean {
-  const [family, hostFamily] = [isIP(block), isIP(host)];
-  if (family === 0 || hostFamily === 0 || bits > (family === 4 ? 32 : 128)) return false;
-  const list = new BlockList();
-  list.addSubnet(block, bits, family === 4 ? "ipv4" : "ipv6");
-  return list.check(host, hostFamily === 4 ? "ipv4" : "ipv6");
 }
