@@ -16,6 +16,7 @@ import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.t
 import { type Range, nextRate, nextUsers, rangeOf } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
+import { bounded } from "../follow/bounded-source.ts";
 import type { RunSource } from "../follow/follow.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
 import { swarmSource, watchingClient } from "../follow/swarm-source.ts";
@@ -93,7 +94,7 @@ async function withGenerator(
   return use(async (document) => {
     const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator }, io);
-    return swarmSource(client, response.run);
+    return bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
   });
 }
 

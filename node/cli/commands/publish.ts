@@ -6,6 +6,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf } from "../../tools/table.ts";
+import { bounded } from "../follow/bounded-source.ts";
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -73,7 +74,7 @@ export async function command(
   note = noteInProgress;
   const published = await publishPlan(client, { ...publication, plan: loaded }, io);
   const { run, startsAt, members } = published.response;
-  const followed = swarmSource(client, run, plan.plan.name);
+  const followed = bounded(swarmSource(client, run, plan.plan.name), io, note);
   if (published.joined !== null) {
     note(`${joinedText(published)}${isOver(published) ? "" : "; following it, and Ctrl-C only detaches"}`);
     return finish({ ...followed, messages: undefined }, "detach");

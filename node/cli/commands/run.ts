@@ -7,6 +7,7 @@ import type { Loaded } from "../../loader/load.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf, toolOfFile } from "../../tools/table.ts";
+import { bounded } from "../follow/bounded-source.ts";
 import type { Follower } from "../follow/follow.ts";
 import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -42,7 +43,8 @@ export async function command(
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     if (swarm.consoleUrl !== null) note(`console: ${swarm.consoleUrl}/`);
-    const code = await finish(started);
+    // A solo agent is in this process, so nothing can keep its summary from arriving.
+    const code = await finish(values.agents === 1 ? started : bounded(started, io, note));
     // The console has the downloads, so it stays open for a person. A pipeline must not wait.
     if (swarm.consoleUrl !== null && io.ask !== undefined && code !== EXIT.interrupted)
       await io.ask(`The console stays open at ${swarm.consoleUrl}/. Press Enter to exit. `);

@@ -70,8 +70,8 @@ export class AgentProcess {
   }
 
   /** Kills the agent with SIGKILL, so that it cannot leave gracefully. */
-  kill(): void {
-    this.#child.kill("SIGKILL");
+  kill(signal: NodeJS.Signals = "SIGKILL"): void {
+    this.#child.kill(signal);
   }
 
   /** Sends SIGTERM, then SIGKILL if leaving takes too long. Resolves when the process has exited. */
