@@ -110,7 +110,7 @@ export const AGENT = [
     name: "allow-scripts",
     type: "boolean",
     default: false,
-    help: "run k6 scripts; beyond loopback, only signed ones and that of --publish",
+    help: "run JavaScript in a sandbox, and with --python run Python without one; beyond loopback, only signed code and that of --publish",
   },
   { ...PYTHON, help: "with --allow-scripts, run locustfiles in this Python, which must have Locust" },
   {

@@ -44,7 +44,7 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     const shared = Object.entries(files).map(([name, bytes]) => [name, inSharedMemory(bytes)]);
     return job(input, { files: Object.fromEntries(shared), emit: write });
   }
-  return new Job<DebugInput, number, string>(new URL("../debug/job.ts", import.meta.url), { hasNetwork: true })
+  return new Job<DebugInput, number, string>(new URL("../debug/job.ts", import.meta.url), { guard: input.guard })
     .run(input, { files, timeoutMs: SCRIPT_TIMEOUT_MS, onEvent: write })
     .catch(({ message }: Error) => {
       throw new LoadswarmError("SCRIPT_FAILED", `${source} failed: ${message}`, "The output shows how far it came.");

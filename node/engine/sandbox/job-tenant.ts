@@ -21,7 +21,7 @@ export class JobTenant implements Tenant {
   receive(message: ToEngine | ToJob): void {
     const thread = this.#thread;
     const { files } = this.#host;
-    if (message.kind === "input") thread.postMessage({ input: message.input, files }, []);
+    if (message.kind === "input") thread.postMessage({ input: message.input, guard: message.guard, files }, []);
     if (message.kind !== "opened") return;
     thread.postMessage(message.error ?? files[message.path], []);
     Atomics.add(this.#answers, 0, 1);

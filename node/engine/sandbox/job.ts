@@ -1,5 +1,6 @@
 // Runs one function in a sandbox: a script's init code at the publisher, its handleSummary, or `debug`.
 
+import type { GuardPolicy } from "../base/guard.ts";
 import type { FromSandbox } from "./messages.ts";
 import { memoryLimitBytes, Sandbox } from "./sandbox.ts";
 
@@ -19,14 +20,23 @@ export interface JobOptions<Event> {
   open?(path: string): Uint8Array;
 }
 
+interface JobRights {
+  /** The job may connect to these targets. Without a policy it has no network. */
+  readonly guard?: GuardPolicy;
+  readonly memoryBytes?: number;
+}
+
 export class Job<Input, Output, Event> {
   readonly #sandbox: Sandbox;
+  readonly #guard: GuardPolicy | null;
   readonly #outcome = Promise.withResolvers<Output>();
   #options: JobOptions<Event> | null = null;
   #timer: NodeJS.Timeout | undefined;
 
   /** The sandbox starts and loads the module at once, so that the caller can work out the input meanwhile. */
-  constructor(module: URL, { hasNetwork = false, memoryBytes = memoryLimitBytes(1) } = {}) {
+  constructor(module: URL, { guard, memoryBytes = memoryLimitBytes(1) }: JobRights = {}) {
+    const hasNetwork = guard !== undefined;
+    this.#guard = guard ?? null;
     const onMessage = (message: FromSandbox): void => this.#receive(message);
     this.#sandbox = new Sandbox({ kind: "job", moduleUrl: module.href }, { hasNetwork, memoryBytes, onMessage });
     this.#outcome.promise.catch(() => {});
@@ -36,7 +46,7 @@ export class Job<Input, Output, Event> {
   /** Rejects with the function's error, or with the reason why it was ended. The sandbox ends in either case. */
   async run(input: Input, options: JobOptions<Event>): Promise<Output> {
     this.#options = options;
-    this.#sandbox.send({ kind: "input", input }, options.files);
+    this.#sandbox.send({ kind: "input", input, guard: this.#guard }, options.files);
     try {
       return await this.#outcome.promise;
     } finally {

@@ -52,7 +52,7 @@ export type ToEngine =
 
 /** A job is a function that runs once in a thread of the sandbox (job.ts). */
 export type ToJob =
-  | { readonly kind: "input"; readonly input: unknown }
+  | { readonly kind: "input"; readonly input: unknown; readonly guard: GuardPolicy | null }
   /** Answers `open`. The file has been sent under its path, unless there is an error. */
   | { readonly kind: "opened"; readonly path: string; readonly error: string | null };
 

@@ -7,6 +7,8 @@ import { workerData } from "node:worker_threads";
 enableCompileCache();
 (await import("../../common/own-modules.ts")).resolveOwnModulesDirectly();
 if (process.permission !== undefined) (await import("./rights.ts")).dropRights();
+if (process.permission !== undefined && workerData.guard !== undefined)
+  (await import("../base/confinement.ts")).confine(workerData.guard);
 if (workerData.isPacer) await import("./pacer-thread.ts");
 else if (workerData.isPhase) await import("./phase-thread.ts");
 else {

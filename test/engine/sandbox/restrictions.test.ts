@@ -42,7 +42,8 @@ describe("a sandbox", { concurrency: true }, () => {
     it(`${hasNetwork ? "with" : "without"} network reaches no files, processes, threads or variables`, async () => {
       await using target = await startTarget();
       const cache = join(dirname(getCompileCacheDir() ?? file), "sandbox");
-      const { allowed, variables } = await jobOf(PROBE, { hasNetwork }).run({ file, url: target.url, cache }, QUIET);
+      const rights = hasNetwork ? { guard: { loopbackOnly: true } } : {};
+      const { allowed, variables } = await jobOf(PROBE, rights).run({ file, url: target.url, cache }, QUIET);
       assert.deepEqual(allowed, hasNetwork ? ["connect"] : []);
       assert.equal(target.seen.length, hasNetwork ? 1 : 0);
       assert.ok(!existsSync(`${file}.new`));

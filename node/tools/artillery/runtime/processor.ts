@@ -116,6 +116,8 @@ export class Processor {
   /** The code is strict, so that `this` never is the real global object. The proxy still lets it assign to new names. */
   #evaluate(): Promise<void> {
     const globals = this.#globals();
+    // A library that finds the real global object must send as the user too, so that its requests count.
+    if (process.permission !== undefined) globalThis.fetch = globals["fetch"];
     const scope = new Proxy(globals, { has: () => true });
     const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;
     const options = { filename: FILENAME, lineOffset: -1 };

@@ -70,17 +70,16 @@ async function handleSummary(
   io: Pick<Io, "stderr">,
 ): Promise<SummaryOutput> {
   const { plan } = loaded;
-  const job = new Job<SummaryInput, SummaryOutput, LogLine>(new URL("./summary-job.ts", import.meta.url), {
-    hasNetwork: true,
-  });
-  const onEvent = (line: LogLine): void => printLogLine(line, io);
   const allow = flags["allow-target"] ?? [];
+  const guard: SummaryInput["guard"] = allow.length > 0 ? { allow } : { loopbackOnly: true };
+  const job = new Job<SummaryInput, SummaryOutput, LogLine>(new URL("./summary-job.ts", import.meta.url), { guard });
+  const onEvent = (line: LogLine): void => printLogLine(line, io);
   const timeout = readDuration(plan.script!.options["handleSummaryTimeout"]);
   try {
     const directory = new SecretsDirectory(flags["secrets-dir"] ?? null, []);
     const secrets = await directory.read(await directory.list());
     return await job.run(
-      { plan, data, guard: allow.length > 0 ? { allow } : { loopbackOnly: true }, secrets },
+      { plan, data, guard, secrets },
       { files: filesOf(loaded), timeoutMs: timeout.ok ? timeout.value : HANDLE_SUMMARY_TIMEOUT_MS, onEvent },
     );
   } catch (error) {
