@@ -29,7 +29,8 @@ export function totalsOf(summary: Summary, test: TestFile): ArtilleryTotals {
   const recorded = summary.artillery ?? { counters: {}, rates: {}, histograms: {} };
   const { [UNCAUGHT]: _, ...counters } = recorded.counters;
   const totals = test.plan.script === undefined ? ofPlan(summary, recorded, test) : { ...recorded, counters };
-  const skipped = Object.values(summary.iterations.dropped).reduce((sum, count) => sum + count, 0);
+  const { dropped, lost } = summary.iterations;
+  const skipped = Object.values(dropped).reduce((sum, count) => sum + count, lost);
   return skipped === 0 ? totals : { ...totals, counters: { ...totals.counters, "vusers.skipped": skipped } };
 }
 

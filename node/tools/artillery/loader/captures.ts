@@ -18,7 +18,7 @@ export interface CaptureContext {
 
 export interface Captured {
   readonly capture: Values;
-  /** These steps follow the request, and end the iteration if a `match` fails. */
+  /** These steps follow the request, and end the iteration if a `match` fails or a strict capture is empty. */
   readonly after: readonly Values[];
 }
 
@@ -43,6 +43,7 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   );
   const capture: Values = {};
   const after: Values[] = [];
+  const strict: string[] = [];
   // The expected values are those from before the step's own captures.
   for (const [spec, place] of specs.filter(([{ value }]) => value !== undefined)) {
     const source = sourceOf(spec, place);
@@ -70,8 +71,12 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
       const isEmpty = isSoft && ("header" in source || "regex" in source);
       const name = scope.capture(spec["as"], { isSoft: isSoft && !isEmpty, isSkippable });
       capture[name] = place.gives({ ...source, ...(isEmpty ? { default: "" } : isSoft ? { strict: false } : {}) });
+      if (!isSoft) strict.push(name);
     }
   }
+  // A plan's strict capture accepts the empty text.
+  const names = strict.join(", ");
+  if (names !== "") after.push(at.gives({ if: `'' in [${names}]`, flow: [{ fail: "a captured value is empty" }] }));
   return { capture, after };
 }
 
@@ -80,7 +85,8 @@ function sourceOf(spec: Values, at: Place): Values | null {
   at.noteOthers(spec, [...KEYS, "multiple", "xpath"]);
   const written = json ?? regexp ?? header ?? selector ?? xpath;
   if (typeof written !== "string") at.refuse("needs json, xpath, regexp, header or selector");
-  else if (hasTemplate(written)) at.refuse("has a template in what it searches for, which a plan does not allow");
+  else if (hasTemplate(written))
+    at.refuseForPlan("has a template in what it searches for, which a plan does not allow");
   else if (json !== undefined) return jsonSourceOf(written, spec["multiple"] === false);
   else if (regexp !== undefined) {
     const kept = String(flags ?? "").replace(/[^imsu]/g, "");

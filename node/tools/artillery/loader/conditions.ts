@@ -9,6 +9,8 @@ import { quoted } from "./values.ts";
 const FILTREX_TOKEN = /\d+(?:\.\d+)?|[A-Za-z_$][\w$.]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[=!<>~]=|\S/g;
 const JMESPATH_TOKEN =
   /[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[-?\d+\])*|(?:\[-?\d+\]|@)(?:\.\w+|\[-?\d+\])*|`[^`]*`|'[^']*'|[=!<>]=|&&|\|\||\S/g;
+/** This replaces an `or` whose left side has become `… or !x`, and which must therefore be written as `and`. */
+const OR_ELSE = "or ";
 const COMPARISON = /^(?:[=!<>]=|[<>])$/;
 
 function valid(tokens: readonly (string | null)[]): string | null {
@@ -22,10 +24,12 @@ function valid(tokens: readonly (string | null)[]): string | null {
 
 /** Returns the condition of a plan, or null after refusing one that has no equivalent. */
 export function conditionOf(written: unknown, scope: Scope, at: Place): string | null {
-  const tokens = String(written).match(FILTREX_TOKEN) ?? [];
+  const tokens: string[] = String(written).match(FILTREX_TOKEN) ?? [];
   /** For each open parenthesis, true if it holds the list of an `in`. */
   const open: boolean[] = [];
   const converted = tokens.map((token, i) => {
+    if (token === "") return token;
+    if (token === OR_ELSE) return "and";
     if (token === "(") {
       open.push(tokens[i - 1] === "in");
       return open.at(-1)! ? "[" : "(";
@@ -39,14 +43,36 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
     // Artillery looks a name up as a whole, so a dot in it finds nothing.
     const value = name.includes(".") ? null : variableOf(name, scope);
     if (value === null) at.note(`${name} is not a variable at this point, so it has no value, as under Artillery`);
-    return value === null ? "null" : grouped(value);
+    return value === null ? "null" : asInJavaScript(grouped(value), i, tokens);
   });
-  const condition = valid(converted);
+  const condition = valid(converted.filter((token) => token !== ""));
   if (condition === null)
-    at.refuse(
+    at.refuseForPlan(
       "has no equivalent; a condition may have variables, literals, arithmetic, comparisons, in, and, or and not",
     );
   return condition;
+}
+
+/**
+ * Returns what stands for the variable at `tokens[i]`. filtrex computes with JavaScript's operators, and turns the result
+ * of `and` and `or` into a number, so that a text counts as false there. Some forms also replace the tokens that follow.
+ */
+function asInJavaScript(x: string, i: number, tokens: string[]): string {
+  const [before = "(", after = ")", number, end = ")"] = [-1, 1, 2, 3].map((offset) => tokens[i + offset]?.trim());
+  const isEnd = (token: string): boolean => [")", "and", "or"].includes(token);
+  const isTrue = `(${x} or (${x} | json) in ['"0"', '"false"', '[]'])`;
+  const isNonZero = `(${x} > 0 or ${x} < 0 or (${x} | json) == 'true')`;
+  if (before === "not") return isTrue;
+  if (!["(", "and", "or"].includes(before)) return x;
+  if (/^[=!]=$/.test(after) && (number === "0" || number === "1") && isEnd(end)) {
+    tokens.fill("", i + 1, i + 3);
+    return `${after === "==" ? "" : "!"}(${x} in ${number === "0" ? "[0, false, '']" : "[1, true]"})`;
+  }
+  if (!isEnd(after) || (tokens[i - 1] === "(" && after === ")")) return x;
+  if (before === "and" || (before === "or" && after !== "and")) return isNonZero;
+  if (after !== "or") return isTrue;
+  tokens[i + 1] = OR_ELSE;
+  return `${isNonZero} or !${isTrue}`;
 }
 
 /** `capture` returns the variable for a JSON path. Returns null for more than paths, comparisons, logic and length(). */

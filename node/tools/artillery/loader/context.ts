@@ -15,10 +15,10 @@ export interface Settings {
   readonly env: Environment;
   readonly target: string;
   readonly timeoutMs: number;
-  /** These default headers are converted already, and stand in the plan's `defaults`. */
+  /** The default headers are converted already, and stand in the plan's `defaults`. */
   readonly sharedHeaders: Values;
-  /** These default headers use variables, so each step gets its own copy. */
-  readonly headers: Section;
+  /** Artillery fills in the templates of `config` with these variables, before any user exists. */
+  readonly configScope: Scope;
   readonly cookies: Section;
   /** These are the values of `config.variables` as they are written. */
   readonly variables: Values;

@@ -43,7 +43,7 @@ export class Expectations {
     }
     const [subject, expected] = key === "headerEquals" ? listOf(value) : [value];
     const name = String(subject);
-    if (hasTemplate(name)) return at.refuse("has a template in what it looks for, which a plan does not allow");
+    if (hasTemplate(name)) return at.refuseForPlan("has a template in what it looks for, which a plan does not allow");
     switch (key) {
       case "headerEquals": {
         const header = headerNameOf(name, at);
@@ -62,7 +62,7 @@ export class Expectations {
       case "hasProperty":
       case "notHasProperty":
         if (!this.#put("json", jsonPathText(keysOf(name)), { exists: key === "hasProperty" }))
-          at.note("was left out, because the request has another expectation for this property");
+          at.noteForPlan("was left out, because the request has another expectation for this property");
         return;
       case "matchesRegexp":
         if (this.expect["body"] === undefined) this.expect["body"] = { regex: name };
@@ -72,7 +72,9 @@ export class Expectations {
       case "jpath": {
         const condition = jmespathOf(name, (json) => this.#helper({ json }, { strict: false }));
         if (condition !== null) return this.#require(condition);
-        return at.refuse("has no equivalent; only paths, literals, comparisons, &&, ||, ! and length() are converted");
+        return at.refuseForPlan(
+          "has no equivalent; only paths, literals, comparisons, &&, ||, ! and length() are converted",
+        );
       }
       default:
         at.note("was left out, because the expect plugin has no such expectation");

@@ -69,7 +69,7 @@ function parallelOf(step: Values, context: FlowContext, send: Sender, at: Place)
     return flow.length < 2 ? flow : [{ if: "true", flow }];
   });
   if ((numberOf(step["limit"]) ?? Infinity) < branches.length)
-    at.below("limit").note("has no effect in the plan, which starts all of these steps together");
+    at.below("limit").noteForPlan("has no effect in the plan, which starts all of these steps together");
   return branches.length < 2 ? branches : [at.gives({ parallel: branches })];
 }
 
@@ -79,7 +79,7 @@ function thinkOf(step: Values, { settings, scope }: FlowContext, at: Place): Val
   const jitter = String(setting(step["jitter"] || settings.jitter || 0, settings.env));
   const ms = durationMsOf(written);
   if (ms === null && hasTemplate(written)) {
-    if (jitter !== "0") at.note("has no jitter in the plan, because its length is a variable");
+    if (jitter !== "0") at.noteForPlan("has no jitter in the plan, because its length is a variable");
     return [at.gives({ think: `{{ ${expressionOf(step["think"], scope, at.below("think"))} }}s` })];
   }
   const amount = Number.parseInt(jitter, 10);

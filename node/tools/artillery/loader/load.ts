@@ -17,7 +17,7 @@ import type { Environment } from "./templates.ts";
 import type { Values } from "./values.ts";
 
 /**
- * Loads the plan of an Artillery file and warns of the notes of its conversion.
+ * Loads the plan of an Artillery file and warns of the notes of its conversion. Returns null if it needs a script.
  * @throws PlanError for what is refused; LoadswarmError for a flag or a file at fault
  */
 export function loadArtillery(
@@ -25,7 +25,7 @@ export function loadArtillery(
   flags: ArtilleryFlags,
   env: Environment,
   warn: Context["warn"],
-): LoadedPlan {
+): LoadedPlan | null {
   const folders: string[] = [];
   const store = (jsonLines: string): string => {
     folders.push(mkdtempSync(join(tmpdir(), "loadswarm-")));
@@ -34,7 +34,12 @@ export function loadArtillery(
     return path;
   };
   try {
-    return validated(script, convert(script, flags, env, store), flags, env, warn);
+    const converted = convert(script, flags, env, store);
+    const beyond = converted.at.notes.find(({ needsScript }) => needsScript);
+    if (beyond === undefined) return validated(script, converted, flags, env, warn);
+    const message = "a plan cannot do this, so the file runs as a script, for which agents need --allow-scripts";
+    warn(placed(script, [{ ...beyond, message }])[0]!);
+    return null;
   } finally {
     for (const folder of folders) rmSync(folder, { recursive: true, force: true });
   }
@@ -64,7 +69,7 @@ export function convertArtillery(
 }
 
 function convert(script: Script, flags: ArtilleryFlags, env: Environment, store: ((text: string) => string) | null) {
-  const converted = convertScript(script, {
+  return convertScript(script, {
     folder: dirname(script.file),
     env,
     maxFilesBytes: flags["max-files-size"] ?? undefined,
@@ -72,8 +77,6 @@ function convert(script: Script, flags: ArtilleryFlags, env: Environment, store:
     isForReport: flags.command !== undefined,
     store,
   });
-  throwRefusals(script, converted.at);
-  return converted;
 }
 
 function validated(
@@ -83,6 +86,7 @@ function validated(
   env: Environment,
   warn: Context["warn"],
 ): LoadedPlan {
+  throwRefusals(script, converted.at);
   const { file } = script;
   const noteOf = ({ path, message }: PlanDiagnostic): Note => ({
     path: originOf(converted.plan, converted.at, path),

@@ -7,6 +7,8 @@ export interface Note {
   readonly message: string;
   /** A refusal means that there is no plan, because it would send other requests than the file does. */
   readonly isRefusal: boolean;
+  /** True if only a plan has this limit. `convert` reports it, and every other command runs the file as a script. */
+  readonly needsScript?: boolean;
 }
 
 interface Store {
@@ -46,13 +48,21 @@ export class Place {
     this.#store.notes.push({ path: this.path, message, isRefusal: true });
   }
 
+  noteForPlan(message: string): void {
+    this.#store.notes.push({ path: this.path, message, isRefusal: false, needsScript: true });
+  }
+
+  refuseForPlan(message: string): void {
+    this.#store.notes.push({ path: this.path, message, isRefusal: true, needsScript: true });
+  }
+
   refuseCall(): void {
     this.refuse("calls a function of a processor, but config.processor is missing");
   }
 
   /** Notes each key of a map that is not `known`. */
   noteOthers(map: object, known: readonly string[]): void {
-    for (const key of Object.keys(map)) if (!known.includes(key)) this.below(key).note("has no effect in the plan");
+    for (const key of Object.keys(map)) if (!known.includes(key)) this.below(key).note("has no effect");
   }
 
   /** Records that a part of the plan comes from this place, so that the plan's own errors get a line in the file. */

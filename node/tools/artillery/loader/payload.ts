@@ -69,7 +69,7 @@ export class Payloads {
       const objects = typed.map((row) => Object.fromEntries(fields.map((field, i) => [field, row[i] ?? null])));
       const list = mapTexts(fields.length === 0 ? typed : objects, (cell) => literal(cell));
       // With an order, Artillery gives the name one row as a list.
-      if (spec["order"] !== undefined) at.below("order").note("was left out, so that the name has all rows");
+      if (spec["order"] !== undefined) at.below("order").noteForPlan("was left out, so that the name has all rows");
       return void this.lists.set(name, { valueOf: () => list, isSampled: false, kind: "any" });
     }
     if (fields.length === 0) return at.note("has no effect, as under Artillery, because it has no fields");

@@ -48,7 +48,7 @@ export function convertScript({ file, values, environment }: Script, options: Co
   const [config, configAt] = [mapOf(values["config"]), at.below("config")];
   const bounds = options.isForReport ? [] : ensuredBy(config, options.env, configAt);
   const endpoints = new Set(bounds.flatMap((bound) => endpointOf(bound) ?? []));
-  const settings = settingsOf(config, options.env, endpoints, options.isForReport, configAt);
+  const settings = settingsOf(config, options.env, environment, endpoints, options.isForReport, configAt);
   checkTarget(config, environment, configAt);
   const load = loadOf(config, options.env, configAt);
   const payloads = new Payloads(config["payload"], options, configAt.below("payload"));

@@ -1,4 +1,4 @@
-// Reads an Artillery file as a plan, or as a script if it needs JavaScript.
+// Reads an Artillery file as a plan, or as a script if it needs JavaScript or more than a plan can do.
 
 import { checkTarget, variablesOf } from "../../../loader/options/checks.ts";
 import { withOverrides } from "../../../loader/overridden.ts";
@@ -12,8 +12,9 @@ export const read: Reader = async (input, context) => {
   checkTarget(options.target ?? null);
   const env = variablesOf(options, context.env);
   const script = readScript(input.name, input.text(), options);
-  if (!needsJavaScript(script)) {
-    const { loaded, document } = withOverrides(input, loadArtillery(script, options, env, warn), context);
+  const plan = needsJavaScript(script) ? null : loadArtillery(script, options, env, warn);
+  if (plan !== null) {
+    const { loaded, document } = withOverrides(input, plan, context);
     // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool. The
     // plan that an agent publishes stays as it was released, or an upgrade would start a second run of it.
     const hasPool = mapOf(mapOf(script.values["config"])["http"])["pool"] !== undefined;

@@ -5,7 +5,7 @@ import { isTransportHeader, mediaTypeOf } from "../../../loader/convert/http.ts"
 import { filled, literal } from "../../../loader/convert/plan-text.ts";
 import { ARTILLERY_ENDPOINT } from "../../../metrics/series/artillery.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
-import { endpointName } from "../plan/names.ts";
+import { closesConnection, endpointName } from "../plan/names.ts";
 import { capturesOf } from "./captures.ts";
 import { conditionOf } from "./conditions.ts";
 import type { FlowContext, Section, Settings } from "./context.ts";
@@ -66,6 +66,9 @@ function stepsOf(method: string, options: Values, context: FlowContext, at: Plac
   at.noteOthers(options, REQUEST_KEYS);
   refuseHooks(options, at);
   if (timeout !== undefined) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
+  const hasBody = ["json", "body", "form", "formData"].some((key) => options[key]);
+  if (hasBody && (method === "head" || (method === "get" && !options["allowGetBody"])))
+    at.noteForPlan("has a body, with which Artillery does not send it; a GET needs allowGetBody: true");
   const condition = ifTrue === undefined ? null : conditionOf(ifTrue, scope, at.below("ifTrue"));
   const { url, before } = withTarget(urlOf(options, context, at), options, context, at);
   const redirects = followRedirect === false ? 0 : numberOf(maxRedirects);
@@ -177,8 +180,11 @@ function queryOf(qs: unknown, scope: Scope, at: Place): Values {
 export function convertedHeaders({ values, at }: Section, scope: Scope): Values {
   const headers: Values = {};
   for (const [name, value] of Object.entries(values)) {
-    if (isTransportHeader(name)) at.below(name).note("was left out, because loadswarm sets this header itself");
-    else headers[name.toLowerCase()] = field(Array.isArray(value) ? value.join(", ") : value, scope, at.below(name));
+    const text = field(Array.isArray(value) ? value.join(", ") : value, scope, at.below(name));
+    const note = closesConnection(name, text) ? "noteForPlan" : "note";
+    if (isTransportHeader(name)) at.below(name)[note]("was left out, because loadswarm sets this header itself");
+    // A header that is only a variable without a value is not sent.
+    else if (text !== "" || !hasTemplate(value)) headers[name.toLowerCase()] = text;
   }
   return headers;
 }
@@ -188,7 +194,6 @@ function headersOf(options: Values, { scope, settings }: FlowContext, at: Place)
   const isPlain = options["gzip"] === false;
   const headers = {
     ...(isPlain ? uncompressed : {}),
-    ...convertedHeaders(settings.headers, scope),
     ...convertedHeaders({ values: mapOf(options["headers"]), at: at.below("headers") }, scope),
   };
   const { auth } = options;
@@ -207,9 +212,13 @@ function cookiesOf(own: unknown, url: string, { scope, settings }: FlowContext, 
   const path = /^(?:https?:\/\/[^/]*|\{\{[^{}]*\}\})((?:\/[^/?#{]*(?=\/))+)/.exec(whole)?.[1] ?? "/";
   if (isMap(own) && Object.keys(settings.cookies.values).length === 0)
     at.note("is sent with later requests too, which Artillery does only once the target has set a cookie");
-  const entries = [settings.cookies, { values: mapOf(own), at }].flatMap(({ values, at: place }) =>
+  const sections = [
+    { ...settings.cookies, scope: settings.configScope },
+    { values: mapOf(own), at, scope },
+  ];
+  const entries = sections.flatMap(({ values, at: place, scope: seen }) =>
     Object.entries(values).map(([name, written]) => {
-      const value = template(written, scope, place.below(name));
+      const value = template(written, seen, place.below(name));
       return [name, path === "/" ? value : { value, path }];
     }),
   );
@@ -230,7 +239,7 @@ function bodyOf(options: Values, { scope, settings }: FlowContext, at: Place): V
   }
   if (body === undefined || body === null) return {};
   if (typeof body !== "string") at.below("body").refuse("must be text, as Artillery requires; use json for a map");
-  const headers = { ...settings.sharedHeaders, ...settings.headers.values, ...mapOf(options["headers"]) };
+  const headers = { ...settings.sharedHeaders, ...mapOf(options["headers"]) };
   // A plan escapes the values in a body according to its content type.
   const isEscaped = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
   return { body: template(body, scope, at.below("body"), isEscaped) };
@@ -243,7 +252,7 @@ function multipartOf(fields: Values, scope: Scope, at: Place): Values {
     if (fromFile === undefined)
       return [name, { value: template(value, scope, at.below(name)), ...(contentType ? { type: contentType } : {}) }];
     if (hasTemplate(fromFile))
-      at.below(name, "fromFile").refuse(
+      at.below(name, "fromFile").refuseForPlan(
         "may use only config.variables, because the files of a plan must be known before the run",
       );
     return [name, { file: fromFile, type: contentType ?? mediaTypeOf(extname(String(fromFile))) }];

@@ -12,6 +12,8 @@ export interface Value {
   readonly typed?: string;
   /** The value may be absent, for which Artillery writes "undefined". */
   readonly isOptional?: boolean;
+  /** The value may also be null, for which Artillery writes "null". */
+  readonly isNullable?: boolean;
 }
 
 /** A variable that gets its value at the start of a flow, and only if the flow uses it. */

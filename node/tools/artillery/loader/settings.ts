@@ -7,7 +7,7 @@ import type { Place } from "./notes.ts";
 import { convertedHeaders } from "./request.ts";
 import { type Deferred, Scope, type Value } from "./scope.ts";
 import { type Environment, jsonValue, lateSetting, refuseSetting, setting } from "./templates.ts";
-import { type Values, mapOf, mapTexts, numberOf, quoted } from "./values.ts";
+import { type Values, mapOf, numberOf, quoted } from "./values.ts";
 
 const KEYS = [
   ..."target phases mode http defaults timeout tls variables payload ensure plugins environments".split(" "),
@@ -31,11 +31,12 @@ const DEFAULT_TIMEOUT_SECONDS = 10;
 /** Artillery asks for these codings unless a request has `gzip: false`. */
 const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 /** Matches a template whose value differs between users. */
-const OF_A_USER = /\{\{(?!\{?\s*\$(?:env|processEnvironment|testId|random))/;
+const OF_A_USER = /\{\{(?!\{?\s*\$(?:env|processEnvironment|environment|testId|random))/;
 
 export function settingsOf(
   config: Values,
   env: Environment,
+  environment: string | null,
   endpoints: ReadonlySet<string>,
   isForReport: boolean,
   at: Place,
@@ -48,14 +49,12 @@ export function settingsOf(
       ? { values: mapOf(mapOf(config["defaults"])[key]), at: at.below("defaults", key) }
       : { values: mapOf(mapOf(http["defaults"])[key]), at: at.below("http", "defaults", key) };
   const headers = defaultOf("headers");
-  const only = (isOfUser: boolean): Section => ({
-    values: Object.fromEntries(
-      Object.entries(headers.values).filter(([, text]) => OF_A_USER.test(String(text)) === isOfUser),
-    ),
-    at: headers.at,
-  });
+  const scope = configScope(environment);
   for (const { values, at: place } of [headers, defaultOf("cookie")])
-    for (const [name, text] of Object.entries(values)) noteEarlyTemplate(text, place.below(name));
+    for (const [name, text] of Object.entries(values)) {
+      noteEarlyTemplate(text, place.below(name));
+      noteEarlyRandom(text, place.below(name));
+    }
   const timeout = setting(config["timeout"] || http["timeout"] || DEFAULT_TIMEOUT_SECONDS, env);
   if (numberOf(timeout) === null)
     refuseSetting(timeout, "seconds", config["timeout"] ? at.below("timeout") : at.below("http", "timeout"));
@@ -66,10 +65,10 @@ export function settingsOf(
     timeoutMs: Math.round((numberOf(timeout) ?? DEFAULT_TIMEOUT_SECONDS) * 1000),
     sharedHeaders: headers.at.gives({
       "accept-encoding": ACCEPT_ENCODING,
-      ...convertedHeaders(only(false), configScope()),
+      ...convertedHeaders(headers, scope),
       ...tracingOf(http["distributedTracing"]),
     }),
-    headers: only(true),
+    configScope: scope,
     cookies: defaultOf("cookie"),
     variables: mapOf(config["variables"]),
     jitter: defaultOf("think").values["jitter"],
@@ -106,15 +105,14 @@ export function checkKeys(config: Values, isForReport: boolean, at: Place): void
 }
 
 /** Artillery fills in the templates of `config` before any user exists. */
-export function noteEarlyTemplate(value: unknown, at: Place, isScript = false): void {
+export function noteEarlyTemplate(value: unknown, at: Place): void {
   const text = JSON.stringify(value ?? null);
-  if (isScript) {
-    if (OF_A_USER.test(text))
-      at.note("is filled in before any user exists, as under Artillery; put it on the requests");
-  } else if (OF_A_USER.test(text))
-    at.note('has the value of each user\'s variable, whereas Artillery 2 sends "undefined" for it');
-  else if (/\{\{\s*\$random/.test(text))
-    at.note("is drawn anew in the plan, whereas Artillery draws it once for the run");
+  if (OF_A_USER.test(text)) at.note("is filled in before any user exists, as under Artillery; put it on the requests");
+}
+
+function noteEarlyRandom(value: unknown, at: Place): void {
+  if (/\{\{\s*\$random/.test(JSON.stringify(value ?? null)))
+    at.noteForPlan("is drawn anew in the plan, whereas Artillery draws it once for the run");
 }
 
 /** Returns the header of W3C Trace Context, with the prefix by which Artillery marks its traces. */
@@ -130,16 +128,16 @@ function tracingOf(written: unknown): Values {
   return { traceparent: `00-${prefix}${hex(32 - prefix.length)}-${hex(16)}-${sampled ? "01" : "00"}` };
 }
 
-const TEST_ID: readonly [string, Value] = ["$testId", { expression: "run", kind: "plain" }];
-
-function configScope(): Scope {
-  return new Scope(new Map([TEST_ID]), new Map(), []);
+function configScope(environment: string | null = null): Scope {
+  const variables = builtInVariables("", environment);
+  variables.delete("target");
+  return new Scope(variables, new Map(), []);
 }
 
 /** Returns the variables that Artillery gives every user and that need no step. */
 export function builtInVariables(target: string, environment: string | null): Map<string, Value> {
   const parts = target.split(/\{\{ (env\.\w+) \}\}/).map((part, i) => (i % 2 === 0 ? quoted(part) : part));
-  const variables = new Map([TEST_ID]);
+  const variables = new Map<string, Value>([["$testId", { expression: "run", kind: "plain" }]]);
   variables.set("target", { expression: parts.length === 1 ? parts[0]! : `concat(${parts.join(", ")})`, kind: "text" });
   if (environment !== null) variables.set("$environment", { expression: quoted(environment), kind: "text" });
   return variables;
@@ -153,7 +151,7 @@ export function deferredVariables(variables: unknown, at: Place): Map<string, De
     const choices = Array.isArray(written) ? written : [written];
     if (choices.length === 0) continue;
     const valueOf = (): unknown => {
-      mapTexts(written, (text) => /\{\{\s*\$random/.test(text) && noteEarlyTemplate(text, at.below(name)));
+      noteEarlyRandom(written, at.below(name));
       return jsonValue(choices.length === 1 ? choices[0] : choices, configScope(), at.below(name), "") ?? "undefined";
     };
     const isPlain = choices.every((each) => !isMap(each) && !Array.isArray(each) && /^[\w.-]+$/.test(String(each)));

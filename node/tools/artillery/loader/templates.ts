@@ -52,7 +52,7 @@ export function variableOf(path: string, scope: Scope): Value | null {
       .slice(length)
       .map((key) => (typeof key === "number" ? `[${key}]` : NAME.test(key) ? `.${key}` : `[${quoted(key)}]`));
     const base = NAME.test(value.expression) ? value.expression : `(${value.expression})`;
-    return { expression: base + members.join(""), kind: "any", isOptional: value.isOptional ?? false };
+    return { expression: base + members.join(""), kind: "any", isOptional: true, isNullable: true };
   }
   return null;
 }
@@ -75,10 +75,15 @@ function joined(pieces: readonly Piece[], isRaw: boolean, absent: string): strin
     if (typeof piece === "string") return literal(piece, i + 1 < pieces.length);
     const { value } = piece;
     if (value === null) return absent;
-    const fallback = value.isOptional === true ? ` | default('${absent}')` : "";
-    return `{{ ${value.expression}${fallback}${isRaw && value.kind !== "plain" ? " | raw" : ""} }}`;
+    return `{{ ${value.expression}${fallbackOf(value, absent)}${isRaw && value.kind !== "plain" ? " | raw" : ""} }}`;
   });
   return texts.join("");
+}
+
+/** A plan's `default` replaces null too, which only `json` tells from a missing value. */
+function fallbackOf({ expression, isOptional, isNullable }: Value, absent: string): string {
+  if (isOptional !== true) return "";
+  return `${isNullable === true && absent !== "" ? ` | default(${expression} | json)` : ""} | default('${absent}')`;
 }
 
 /** Converts a template that gives text. `isRaw` is for the places where a plan would escape the values. */
@@ -133,7 +138,7 @@ export function expressionOf(written: unknown, scope: Scope, at: Place): string 
     if (typeof piece === "string") return quoted(piece);
     const { value, isCall } = piece;
     if (pieces.length === 1) return value === null ? "null" : grouped(value, isCall ? " | string" : "");
-    return value === null ? "'undefined'" : grouped(value, value.isOptional === true ? " | default('undefined')" : "");
+    return value === null ? "'undefined'" : grouped(value, fallbackOf(value, "undefined"));
   });
   return parts.length < 2 ? (parts[0] ?? "''") : `concat(${parts.join(", ")})`;
 }

@@ -77,3 +77,8 @@ export function durationMsOf(value: unknown): number | null {
 export function artilleryErrorCode(kind: string, reason: string): string {
   return codeOfReason(reason) ?? { timeout: "ETIMEDOUT", reset: "ECONNRESET", refused: "ECONNREFUSED" }[kind] ?? reason;
 }
+
+/** Of the values of `connection`, only this one asks for something that the HTTP client does not do anyway. */
+export function closesConnection(header: string, value: unknown): boolean {
+  return header.toLowerCase() === "connection" && String(value).trim().toLowerCase() === "close";
+}

@@ -6,6 +6,7 @@ import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
 import { REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
+import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { fill, isPlain } from "./templates.ts";
 import { Failure, type User } from "./user.ts";
@@ -105,7 +106,8 @@ export function headerList(
   const list: string[] = [];
   for (const name in headers) {
     const value: unknown = headers[name];
-    if (value === undefined || name === "content-length" || name === "connection") continue;
+    if (value === undefined || name === "content-length") continue;
+    if (name === "connection" && !closesConnection(name, value)) continue;
     if (REFUSED_HEADERS.has(name)) {
       scope.logOnce(`The header ${name} is not sent, because the HTTP client manages its connections.`);
       continue;

@@ -148,6 +148,13 @@ describe("the plan", () => {
 });
 
 describe("a command that takes an Artillery file", () => {
+  it("runs it as a script if a plan cannot do what it says, and names the line", async () => {
+    const io = new FakeIo();
+    const { plan } = await loadSource(fileWith({ step: "get: { url: /, ifTrue: 'max(1, 2) > 1' }" }), {}, io);
+    assert.equal(plan.kind, "artillery");
+    assert.match(io.stderr.text, /:7:24 .*runs as a script/);
+  });
+
   it("runs a payload without a header that is too large for a plan, which convert refuses", async () => {
     write("many.csv", Array.from({ length: 150_000 }, (_, i) => `user${i},${i}\n`).join(""));
     const parts = { config: "payload: { path: many.csv, fields: [a, b] }", step: "get: { url: '/{{ a }}/{{ b }}' }" };

@@ -134,7 +134,7 @@ function configOf(written: Values, variables: Loose, env: Variables, at: Place):
     [mapOf(written["http"]), at.below("http")],
   ] as const)
     for (const [name, value] of Object.entries(mapOf(mapOf(section["defaults"])["headers"])))
-      noteEarlyTemplate(value, place.below("defaults", "headers", name), true);
+      noteEarlyTemplate(value, place.below("defaults", "headers", name));
   const config: Loose = fill(written, {
     vars: { ...variables, $env: env, $processEnvironment: env },
     funcs: FUNCTIONS,

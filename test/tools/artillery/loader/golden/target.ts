@@ -68,6 +68,7 @@ async function respond(request, response, { pathname, searchParams }) {
   const route = pathname.split("/").at(-1);
   if (route === "reset") request.socket.destroy();
   else if (route === "item") json(ITEM, { "x-token": "T-1", "x-cache": "Hit from edge" });
+  else if (route === "odd") json({ zero: 0, no: false, empty: "", word: "false", list: [], box: { none: null } });
   else if (route === "login") json({ token: "S3" }, { "set-cookie": "sid=s1; Path=/" });
   else if (route === "secure") json({}, { "set-cookie": ["safe=1; Path=/; Secure", "plain=2; Path=/"] });
   else if (route === "page") response.writeHead(200, { "content-type": "text/html" }).end(PAGE);
