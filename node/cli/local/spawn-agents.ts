@@ -69,7 +69,7 @@ export class AgentProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Kills the agent with SIGKILL, so that it cannot leave gracefully. */
+  /** By default it kills the agent with SIGKILL, so that it cannot leave gracefully. */
   kill(signal: NodeJS.Signals = "SIGKILL"): void {
     this.#child.kill(signal);
   }

@@ -32,15 +32,11 @@ describe("an Artillery file does what it does under Artillery", { concurrency: 3
   for (const name of CASES) {
     it(name, async () => {
       let printed = "";
-      const attempt = () =>
-        observe(name, async (args, env) => {
-          const { code, stderr } = await loadswarmWith(env, "artillery", ...args, ...AS_SCRIPT, "--workers", "1");
-          printed = stderr;
-          return code;
-        }).catch((error) => assert.fail(`${error.message}\n${printed}`));
-      let observed = await attempt();
-      // No file has maxVusers, so a skipped user means that the machine stalled.
-      if (observed.counts["vusers.skipped"]) observed = await attempt();
+      const observed = await observe(name, async (args, env) => {
+        const { code, stderr } = await loadswarmWith(env, "artillery", ...args, ...AS_SCRIPT, "--workers", "1");
+        printed = stderr;
+        return code;
+      }).catch((error) => assert.fail(`${error.message}\n${printed}`));
       const isExact = name.startsWith("processors/");
       const own = isExact || AS_SCRIPT.length === 0 ? DIFFERS[name] : undefined;
       const differs = new RegExp(`${own ?? "^$"}${isExact ? "" : "|downloaded_bytes"}`);
