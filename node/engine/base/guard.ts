@@ -1,6 +1,6 @@
 // The target guard ensures that a plan never connects to an address that the agent does not allow.
 
-import { lookup as resolveHost, type LookupAddress } from "node:dns";
+import dns, { type LookupAddress } from "node:dns";
 import { BlockList, isIP, type LookupFunction } from "node:net";
 import { domainToASCII } from "node:url";
 import { REASON } from "../../common/reasons.ts";
@@ -122,7 +122,8 @@ function isIn(list: BlockList, address: string): boolean {
 }
 
 const systemResolve: Resolve = (hostname, done) => {
-  resolveHost(hostname, { all: true, order: "verbatim" }, done);
+  // In a sandbox, confinement.ts replaces this function, which a bundle would not notice after a named import.
+  dns.lookup(hostname, { all: true, order: "verbatim" }, done);
 };
 
 /** Checks every address before a connection is made, and ensures that sockets connect only to checked addresses. */

@@ -58,9 +58,14 @@ async function listen(t, host, path) {
 
 const K6 = `
   export const options = { iterations: 1 };
-  export const setup = () => probe("setup");
-  export default () => probe("user");
-  export const handleSummary = () => probe("summary").then(() => ({}));`;
+  // k6's event loop does not know Node's sockets, so a timer keeps each function from ending early.
+  function held(place) {
+    const timer = setInterval(() => {}, 20);
+    return probe(place).finally(() => clearInterval(timer));
+  }
+  export const setup = () => held("setup");
+  export default () => held("user");
+  export const handleSummary = () => held("summary").then(() => ({}));`;
 const PROCESSOR = `module.exports = { setup: async () => probe("setup"), user: async () => probe("user") };`;
 const artilleryOf = ({ host, port }) => `
   config: { target: "http://${host}:${port}", processor: ./test.js }
