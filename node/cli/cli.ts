@@ -38,6 +38,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   scale: () => import("./commands/scale.ts"),
   up: () => import("./commands/up.ts"),
   down: () => import("./commands/down.ts"),
+  job: () => import("./commands/job.ts"),
   validate: () => import("./commands/validate.ts"),
   debug: () => import("./commands/debug.ts"),
   init: () => import("./commands/init.ts"),

@@ -4,81 +4,25 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { after, before, describe, it, type TestContext } from "node:test";
+import type { TestContext } from "node:test";
 import { twice } from "../chaos/figures.ts";
 import { ROOT } from "../conventions/repository.ts";
 import { VERSION } from "../docs/version.ts";
 import { RELEASED_COMMIT } from "../support/released-version.ts";
-import { clusterMissing, REGISTRY } from "./cluster/cluster.ts";
-import { blockBelow, documented } from "./cluster/manual.ts";
-import { type Agent, assertExact, RATE, TARGET, Testbed } from "./cluster/testbed.ts";
+import { REGISTRY } from "./cluster/cluster.ts";
+import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
+import { bed, group, inCluster, step } from "./cluster/steps.ts";
+import { type Agent, assertExact, RATE, TARGET } from "./cluster/testbed.ts";
+import { access, firstRuns, jobs, removal, scaling, startJob, verdictOf } from "./cluster/up-steps.ts";
+import { LOCUSTFILE, scriptOf } from "./cluster/users-files.ts";
 
-const missing = clusterMissing();
-const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
-
-const [BUILD, NAMESPACE, KEY, ...REST] = blockBelow("From nothing to a run").replaceAll("\\\n", "").trim().split("\n");
 const ONE_CORE = { 15: "1" };
 const DRAIN = "kubectl drain NODE --ignore-daemonsets --delete-emptydir-data";
 const ROLLOUT = "kubectl -n loadswarm rollout status daemonset/loadswarm";
 const STATUS = "loadswarm status --to k8s://loadswarm";
 const STATUS_IN_POD = "kubectl -n loadswarm exec POD -- loadswarm status";
 
-const SCRIPT = `
-import exec from "k6/execution";
-import http from "k6/http";
-
-export const options = {
-  scenarios: { hits: { executor: "constant-arrival-rate", rate: ${RATE}, duration: "3s", preAllocatedVUs: 100 } },
-};
-
-export default function () {
-  http.get(\`\${__ENV.TARGET}/hit?run=script&k=\${exec.scenario.iterationInTest}\`);
-}
-`;
-/** Each user ends after ten requests, so none is in flight when the run ends. */
-const LOCUSTFILE = `
-from locust import HttpUser, task
-from locust.exception import StopUser
-
-class Visitor(HttpUser):
-    @task
-    def visit(self):
-        for k in range(10):
-            self.client.get(f"/hit?run=locust&k={k}", name="hit")
-        raise StopUser()
-`;
 const LOCUST_PLAN = `{ name: users, target: "${TARGET}", locust: { file: locustfile.py, users: 30, spawnRate: 30, duration: 5s } }`;
-
-let bed: Testbed;
-let hasFailed = false;
-
-/** Defines a test that builds on those before it in its group. After a failure, the rest would only time out. */
-function step(name: string, test: (t: TestContext) => Promise<void>): void {
-  it(name, async (t) => {
-    if (hasFailed) return t.skip("An earlier step has failed.");
-    try {
-      await test(t);
-    } catch (error) {
-      hasFailed = true;
-      t.diagnostic(await bed.describe());
-      throw error;
-    }
-  });
-}
-
-/** Defines a group of steps, which begins with an empty cluster. */
-function group(name: string, steps: () => void): void {
-  describe(name, () => {
-    before(() => void (hasFailed = false));
-    after(async () => {
-      if (!hasFailed) return;
-      await bed.cluster.run(`kubectl delete namespace loadswarm --ignore-not-found
-        kubectl label node --all loadswarm.io/pool-
-        kubectl get nodes -o name | xargs kubectl uncordon`);
-    });
-    steps();
-  });
-}
 
 /** images.sh gives the image of the last release this tag. */
 const RELEASED_TAG = RELEASED_COMMIT.slice(0, 8);
@@ -87,11 +31,6 @@ const RELEASED_TAG = RELEASED_COMMIT.slice(0, 8);
 interface Installer {
   installRelease(): Promise<unknown>;
   upgrade(): Promise<unknown>;
-  applyAgain(): Promise<unknown>;
-  installWithScript(): Promise<unknown>;
-  installWithLocustfile(): Promise<unknown>;
-  /** Removes the agents and keeps the key. */
-  removeAgents(): Promise<unknown>;
   uninstall(): Promise<unknown>;
 }
 
@@ -106,24 +45,8 @@ const KUSTOMIZE: Installer = {
       "kubectl -n loadswarm set image daemonset/loadswarm deployment/loadswarm-extra agent=REGISTRY/loadswarm:NEW",
       { NEW: VERSION },
     ),
-  applyAgain() {
-    bed.write("my/kustomization.yaml", blockBelow("With Kustomize", ONE_CORE));
-    return bed.type("kubectl apply -k my");
-  },
-  installWithScript: () => applyWithCopy("script", { "script.js": SCRIPT }, `s|TARGET=.*|TARGET=${TARGET}|`),
-  installWithLocustfile: () =>
-    applyWithCopy("locust", { "locustfile.py": LOCUSTFILE, "plan.yaml": LOCUST_PLAN }, `s|newName: |&${REGISTRY}/|`),
-  removeAgents: () => bed.type("kubectl -n loadswarm delete daemonset,deployment --all"),
   uninstall: () => bed.type("kubectl delete -k my"),
 };
-
-/** Applies the settings with a copy of a component, which gets other files and an edit of its kustomization.yaml. */
-async function applyWithCopy(component: string, files: Record<string, string>, edit: string): Promise<void> {
-  await bed.cluster.run(`cp -r k8s/components/${component} my; sed -i '${edit}' my/${component}/kustomization.yaml`);
-  for (const [name, text] of Object.entries(files)) bed.write(`my/${component}/${name}`, text);
-  bed.write("my/kustomization.yaml", `${blockBelow("With Kustomize", ONE_CORE)}components: [${component}]\n`);
-  await bed.type("kubectl apply -k my");
-}
 
 const HELM_INSTALL = "helm install loadswarm k8s/chart -n loadswarm -f values.yaml";
 const HELM: Installer = {
@@ -132,22 +55,6 @@ const HELM: Installer = {
     return bed.cluster.run(`${documented(HELM_INSTALL, { "k8s/": "released/k8s/" })} --set image.tag=${RELEASED_TAG}`);
   },
   upgrade: () => bed.type("helm upgrade loadswarm k8s/chart -n loadswarm -f values.yaml --force-conflicts"),
-  applyAgain: () => HELM.upgrade(),
-  installWithScript() {
-    bed.write("script.js", SCRIPT);
-    const script = `--set-file script.source=script.js --set script.env.TARGET=${TARGET}`;
-    return bed.cluster.run(`${documented(HELM_INSTALL)} ${script}`);
-  },
-  installWithLocustfile() {
-    const locust = { enabled: true, repository: `${REGISTRY}/loadswarm-locust` };
-    const files = { "locustfile.py": LOCUSTFILE };
-    bed.write(
-      "locust.yaml",
-      JSON.stringify({ locust, plan: LOCUST_PLAN, files, options: { LOADSWARM_MIN_AGENTS: "2" } }),
-    );
-    return bed.cluster.run(`${documented(HELM_INSTALL)} -f locust.yaml`);
-  },
-  removeAgents: () => bed.type("helm uninstall loadswarm -n loadswarm"),
   uninstall: () => bed.type("helm uninstall loadswarm -n loadswarm"),
 };
 
@@ -156,9 +63,9 @@ const scale = (replicas: number) =>
   bed.type("kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=50", { 50: String(replicas) });
 
 /** Waits until a rollout has replaced all of these agents. */
-async function replaced(old: readonly Agent[]): Promise<Agent[]> {
+async function replaced(old: readonly Agent[], count = old.length): Promise<Agent[]> {
   return bed.cluster.until("all agents are new", async () => {
-    const agents = await bed.agents(old.length);
+    const agents = await bed.agents(count);
     return agents.some(({ name }) => old.some((agent) => agent.name === name)) ? null : agents;
   });
 }
@@ -176,7 +83,9 @@ async function agentWithClient(agents: readonly Agent[]): Promise<Agent> {
 /** A rollout takes 15 s for each node, so the DaemonSet has only two nodes then. */
 function upgrade(installer: Installer): void {
   step("starts the last release on the labelled nodes", async () => {
-    await bed.cluster.run(`${NAMESPACE}\nkubectl -n loadswarm delete secret --all\n${KEY}`);
+    const archive = ["archive", "--prefix=released/", `--output=${bed.cluster.home}/released.tar`];
+    execFileSync("git", [...archive, RELEASED_COMMIT, "k8s"], { cwd: ROOT });
+    await bed.cluster.run(`tar -xf released.tar\n${blockBelow("The chart and the manifests")}`);
     await installer.installRelease();
     await bed.type("kubectl label node NODE… loadswarm.io/pool=true", { "NODE…": "node1 node2" });
     await bed.type(ROLLOUT);
@@ -225,13 +134,62 @@ function changesOfPods(): void {
     const change = () => Promise.all([unlabel(), scale(1)]).then(() => bed.agents(3));
     assertExact(await bed.during(await bed.agents(5), change));
   });
+}
 
-  step("loses no request in a rolling restart, and Prometheus counts the same", async () => {
+function changesOfValues(): void {
+  step("loses no request while a changed value restarts the pods, and Prometheus counts the same", async () => {
     const old = await bed.agents(3);
-    const restart = "kubectl -n loadswarm rollout restart daemonset/loadswarm deployment/loadswarm-extra";
-    const ended = await bed.during(old, () => bed.type(restart).then(() => replaced(old)));
+    const change = async () => {
+      await bed.cluster.run("echo 'options: { LOADSWARM_LOG_LEVEL: warn }' >> values.yaml");
+      await HELM.upgrade();
+      // The upgrade also resets the size of the Deployment.
+      return replaced(old, 2);
+    };
+    const ended = await bed.during(old, change);
     assertExact(ended);
     await bed.untilInPrometheus(ended);
+  });
+
+  step("leaves the release alone when up or down is aimed at it", async () => {
+    assert.match(
+      (await bed.cluster.attempt("loadswarm up k8s://loadswarm")).stderr,
+      /holds the Helm release loadswarm/,
+    );
+    assert.match((await bed.cluster.attempt("loadswarm down k8s://loadswarm")).stderr, /were not made by up/);
+  });
+
+  step("runs a k6 script from a ConfigMap once, and then a Job", async () => {
+    await HELM.uninstall();
+    await bed.cluster.run(blockAfter("A swarm from the chart takes Jobs"));
+    bed.write("script.js", scriptOf("script", "3s"));
+    const script = `--set-file script.source=script.js --set script.env.TARGET=${TARGET}`;
+    const { code, stdout, summary, hits } = await published(`${documented(HELM_INSTALL)} ${script}`, "script");
+    assert.deepEqual([code, hits.length, summary.requests.total], [0, 3 * RATE, 3 * RATE], stdout);
+    assert.equal(twice(hits, 0, Infinity), 0);
+
+    await startJob(`${TARGET}/job --name url --rate 10 -d 1s`);
+    const verdict = await verdictOf("url");
+    assert.deepEqual([verdict.code, bed.target.count("/job")], [0, 10], verdict.stdout);
+    await bed.cluster.run("kubectl -n loadswarm delete job url --cascade=foreground");
+  });
+}
+
+function otherManifests(): void {
+  step("accepts the other overlays", async () => {
+    for (const overlay of ["deployment", "dev"])
+      await bed.cluster.run(`kubectl apply --dry-run=server --validate=strict -k k8s/overlays/${overlay}`);
+  });
+
+  step("runs a locustfile from a ConfigMap once", async () => {
+    await bed.type("kubectl -n loadswarm delete daemonset,deployment --all");
+    await bed.cluster.run(
+      `cp -r k8s/components/locust my; sed -i 's|newName: |&${REGISTRY}/|' my/locust/kustomization.yaml`,
+    );
+    bed.write("my/locust/locustfile.py", LOCUSTFILE);
+    bed.write("my/locust/plan.yaml", LOCUST_PLAN);
+    bed.write("my/kustomization.yaml", `${blockBelow("With Kustomize", ONE_CORE)}components: [locust]\n`);
+    const { code, stdout, summary, hits } = await published(documented("kubectl apply -k my"), "locust");
+    assert.deepEqual([code, hits.length, summary.requests.total], [0, 300, 300], stdout);
   });
 }
 
@@ -272,36 +230,19 @@ async function silentNode(t: TestContext): Promise<void> {
   }
 }
 
-function testsInConfigMaps(installer: Installer): void {
-  /** Replaces the agents with some that publish a test themselves, and follows its run. */
-  async function published(install: () => Promise<unknown>, name: string) {
-    await installer.removeAgents();
-    await bed.agents(0);
-    bed.target.clearLog();
-    await install();
-    await bed.agents(2);
-    await bed.cluster.until("the run begins", async () => bed.target.runs().includes(name));
-    const ended = await bed.follow(documented("loadswarm watch --to k8s://loadswarm"), name);
-    assert.equal(new Set(ended.hits.map(({ from }) => from)).size, 2, "One agent sent all requests.");
-    return ended;
-  }
+/** Once the old agents are gone, installs some that publish a test themselves, and follows its run. */
+async function published(install: string, name: string) {
+  await bed.agents(0);
+  bed.target.clearLog();
+  await bed.cluster.run(install);
+  await bed.agents(2);
+  await bed.cluster.until("the run begins", async () => bed.target.runs().includes(name));
+  const ended = await bed.follow(documented("loadswarm watch --to k8s://loadswarm"), name);
+  assert.equal(new Set(ended.hits.map(({ from }) => from)).size, 2, "One agent sent all requests.");
+  return ended;
+}
 
-  step("resets the size of the Deployment when it is applied again", async () => {
-    await installer.applyAgain();
-    assert.equal(await bed.cluster.run("kubectl -n loadswarm get deployment -o jsonpath={..spec.replicas}"), "0");
-  });
-
-  step("runs a k6 script from a ConfigMap once", async () => {
-    const { code, stdout, summary, hits } = await published(installer.installWithScript, "script");
-    assert.deepEqual([code, hits.length, summary.requests.total], [0, 3 * RATE, 3 * RATE], stdout);
-    assert.equal(twice(hits, 0, Infinity), 0);
-  });
-
-  step("runs a locustfile from a ConfigMap once", async () => {
-    const { code, stdout, summary, hits } = await published(installer.installWithLocustfile, "locust");
-    assert.deepEqual([code, hits.length, summary.requests.total], [0, 300, 300], stdout);
-  });
-
+function uninstall(installer: Installer): void {
   step("leaves nothing behind", async () => {
     await installer.uninstall();
     await bed.type("kubectl label node --all loadswarm.io/pool-");
@@ -311,59 +252,26 @@ function testsInConfigMaps(installer: Installer): void {
   });
 }
 
-describe("a real cluster", { skip }, () => {
-  before(async () => {
-    assert.equal(missing, null);
-    bed = await Testbed.start();
-    const archive = ["archive", "--prefix=released/", `--output=${bed.cluster.home}/released.tar`];
-    execFileSync("git", [...archive, RELEASED_COMMIT, "k8s"], { cwd: ROOT });
-    await bed.cluster.run("tar -xf released.tar");
-  });
-  after(() => bed?.stop());
-
-  group("with the quick start", () => {
-    step("gives a result after five commands", async () => {
-      // The cluster's registry already has the image, which buildah has built in Docker's place.
-      assert.equal(BUILD, `docker buildx build --platform linux/amd64 -t ${REGISTRY}/loadswarm:${VERSION} --push .`);
-      assert.equal(REST.length, 2);
-      await bed.cluster.run([NAMESPACE, KEY, REST[0]].join("\n"));
-      const { code, stdout, summary } = await bed.follow(REST[1]!);
-      assert.deepEqual([code, bed.target.count("/"), summary.requests.total], [0, 1000, 1000], stdout);
-      assert.equal(summary.agents.reported, 3);
-    });
-
-    step("lets a user reach the swarm with the documented Role, and not without it", async () => {
-      const asUser = `kubectl config view --flatten >user; export KUBECONFIG=user
-        kubectl config set users.admin.act-as tester; ${documented(STATUS)}`;
-      assert.match((await bed.cluster.attempt(asUser)).stderr, /tester may not list pods/);
-      bed.write("role.yaml", blockBelow("Permissions"));
-      await bed.cluster.run("kubectl apply -f role.yaml");
-      const bind = "kubectl -n loadswarm create rolebinding loadswarm-user --role loadswarm-user --user NAME";
-      await bed.type(bind, { NAME: "tester" });
-      const status = await bed.cluster.run(asUser);
-      for (const { name } of await bed.agents(3)) assert.ok(status.includes(name), status);
-    });
-
-    step("refuses a pod that is not restricted, and gives the agents no rights", async () => {
-      const { stderr } = await bed.cluster.attempt("kubectl -n loadswarm run root --image=root --dry-run=server");
-      assert.match(stderr, /Forbidden.*violates PodSecurity "restricted/);
-      const asAgent = "kubectl -n loadswarm auth can-i get pods --as=system:serviceaccount:loadswarm:loadswarm";
-      assert.equal((await bed.cluster.attempt(asAgent)).stdout, "no\n");
-    });
-
-    step("accepts the other overlays", async () => {
-      for (const overlay of ["deployment", "dev"])
-        await bed.cluster.run(`kubectl apply --dry-run=server --validate=strict -k k8s/overlays/${overlay}`);
-      await HELM.uninstall();
-      await bed.agents(0);
-    });
+inCluster(() => {
+  group("with up", () => {
+    firstRuns();
+    access();
+    scaling();
+    jobs();
+    removal();
   });
 
-  for (const [name, installer] of Object.entries({ "with the chart": HELM, "with the manifests": KUSTOMIZE })) {
-    group(name, () => {
-      upgrade(installer);
-      changesOfPods();
-      testsInConfigMaps(installer);
-    });
-  }
+  // chart.system.test.ts shows that the manifests make the same pods as the chart, so those come and go only once.
+  group("with the manifests", () => {
+    upgrade(KUSTOMIZE);
+    otherManifests();
+    uninstall(KUSTOMIZE);
+  });
+
+  group("with the chart", () => {
+    upgrade(HELM);
+    changesOfPods();
+    changesOfValues();
+    uninstall(HELM);
+  });
 });

@@ -8,9 +8,10 @@ import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
-/** .ci/run installs the programs from conda-forge into the first two folders, and Debian has some in the last two. */
+/** .ci/run installs programs into the first three folders, and Debian has some in the last two. */
 export const PROGRAM_FOLDERS = [
   join(homedir(), ".cache/loadswarm-kubernetes/conda/bin"),
+  join(homedir(), ".cache/loadswarm-kubernetes/bin"),
   join(homedir(), ".cache/loadswarm-actionlint/bin"),
   ...(process.env["PATH"] ?? "").split(delimiter),
   "/usr/sbin",

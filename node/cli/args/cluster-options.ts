@@ -1,7 +1,8 @@
 // Defines the commands that make objects in a Kubernetes cluster.
 
+import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
-import { KUBE_CONTEXT } from "./common-options.ts";
+import { KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
 const CONTEXT = { ...KUBE_CONTEXT, help: "context of the kubeconfig (default: the current one)" } as const;
@@ -47,3 +48,34 @@ export const DOWN = {
   positionals: [NAMESPACE],
   options: [toggle("force", "remove the swarm although a run is active, or no agent responds"), CONTEXT],
 } as const;
+
+/** The Job's own `publish` gets these options. */
+export const PUBLISHED_BY_JOB = [MIN_AGENTS, ...SOURCE, ...OUTPUTS] as const;
+
+export const JOB = {
+  summary: "print a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace",
+  positionals: [{ name: "PLAN|SCRIPT|URL", required: true }],
+  examples: [
+    ["loadswarm job script.js | kubectl create -f -", "Run a k6 script on the swarm in the namespace loadswarm."],
+    ["loadswarm job plan.yaml --schedule '0 3 * * *' > nightly.yaml", "Write a CronJob that runs a plan every night."],
+  ],
+  flagsOnly: LOAD,
+  options: [
+    { ...flag("to", "string", "k8s://NAMESPACE", "namespace of the swarm and the Job"), default: "k8s://loadswarm" },
+    CONTEXT,
+    flag("image", "string", "IMAGE", "image of the Job (default: that of the agents, which kubectl looks up)"),
+    flag("name", "string", "NAME", "name of the Job and its ConfigMap (default: that of the test)"),
+    flag("schedule", "string", "CRON", "print a CronJob with this schedule, such as '0 3 * * *' or @daily"),
+    flag("env-from", "repeated", "SECRET", "give the test the keys of this Secret as variables; may be repeated"),
+    ...PUBLISHED_BY_JOB,
+  ],
+} as const;
+
+/** A Job needs these options of `publish`. */
+export const FOR_JOBS = [
+  toggle(
+    "own-run",
+    "for Jobs: wait 15 s for an agent, and let a signal also stop a run that an earlier command with this --key started",
+  ),
+  flag("env-prefix", "string", "PREFIX", "for Jobs: treat each variable PREFIXNAME of the system as -e NAME=VALUE"),
+] as const;

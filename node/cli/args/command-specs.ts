@@ -16,7 +16,7 @@ import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
 import { ITERATION_OPTIONS } from "./capacity-options.ts";
-import { DOWN, UP } from "./cluster-options.ts";
+import { DOWN, FOR_JOBS, JOB, UP } from "./cluster-options.ts";
 import {
   AGENTS,
   ALLOW_TARGET,
@@ -98,6 +98,7 @@ export const COMMAND_SPECS = {
         value: "KEY",
         help: "idempotency key; publishing again with the same key returns the same run",
       },
+      ...FOR_JOBS,
       OPERATOR_KEY,
       MIN_AGENTS,
       ...SOURCE,
@@ -220,6 +221,7 @@ export const COMMAND_SPECS = {
   },
   up: UP,
   down: DOWN,
+  job: JOB,
   validate: {
     summary: "check what run takes and describe the load it will generate",
     positionals: [{ name: "PLAN|SCRIPT", required: true }],

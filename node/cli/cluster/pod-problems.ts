@@ -12,6 +12,8 @@ export interface Problem {
 }
 
 const PULL_FAILED = /^(ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull)$/;
+/** The scheduler's warnings are over once a pod has a node, and every agent fails a probe while it starts. */
+const OF_A_NODE = /^(?!\d+\/\d+ nodes|\w+ probe )/;
 
 /** `pods` are those of the current template, and `warnings` are the namespace's events of that type. */
 export function problemOf(
@@ -86,9 +88,7 @@ function ofContainer(pod: KubeObject, warnings: readonly KubeObject[]): Problem 
     return { text, hint, isLasting: true, crashedPod: pod.metadata.name };
   }
   // Volumes and networks often fail once while a node is busy.
-  const reason = state?.waiting
-    ? (state.waiting.message ?? lastWarning(pod, warnings, /^(?!\d+\/\d+ nodes)/))
-    : undefined;
+  const reason = state?.waiting ? (state.waiting.message ?? lastWarning(pod, warnings, OF_A_NODE)) : undefined;
   if (reason === undefined) return null;
   return { text: `a node cannot start a pod: ${reason}`, hint: "Ask the cluster's administrator.", isLasting: false };
 }

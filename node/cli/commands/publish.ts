@@ -7,6 +7,7 @@ import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf } from "../../tools/table.ts";
 import { bounded } from "../follow/bounded-source.ts";
+import { publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -21,10 +22,11 @@ import { warn } from "../warnings.ts";
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
 
 export async function command(
-  { values, positionals, io }: Invocation<"publish">,
+  { values: given, positionals, io }: Invocation<"publish">,
   adaptation: Adaptation = {},
 ): Promise<number> {
   const [source] = positionals as [string];
+  const values = withPrefixedVariables(given, io);
   if (values["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, values, io, adaptation.load);
   const file = maskUrl(source);
   const plan = await (adaptation.load?.() ?? loadSource(source, values, io));
@@ -32,10 +34,7 @@ export async function command(
     warn("--out has no effect with --detach, because the command that follows a run writes its outputs", io);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
-  if (key !== null && !IS_KEY.test(key)) {
-    const message = `--key ${JSON.stringify(key)} cannot be sent in an HTTP header`;
-    throw new LoadswarmError("USAGE", message, "Use only printable ASCII characters, with no space at either end.");
-  }
+  checkKey(key);
   const publication = { file, plan, key, operator };
   if (values.detach) {
     if (
@@ -68,16 +67,19 @@ export async function command(
   const following = { ...usual, ...adaptation.follow?.(plan, usual) };
   let note = (text: string): void => void io.stderr.write(`${text}\n`);
   const client = watchingClient(values, io, (text) => note(text));
+  const isOwn = values["own-run"];
+  if (isOwn) await untilReachable(client);
   const swarm = { members: async () => (await fetchMembers((request) => client.call(request))).members };
   const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, following, io);
   note = noteInProgress;
-  const published = await publishPlan(client, { ...publication, plan: loaded }, io);
+  const published = await (isOwn ? publishOwnRun : publishPlan)(client, { ...publication, plan: loaded }, io);
   const { run, startsAt, members } = published.response;
   const followed = bounded(swarmSource(client, run, plan.plan.name), io, note);
   if (published.joined !== null) {
-    note(`${joinedText(published)}${isOver(published) ? "" : "; following it, and Ctrl-C only detaches"}`);
-    return finish({ ...followed, messages: undefined }, "detach");
+    const how = isOwn ? "; following it" : "; following it, and Ctrl-C only detaches";
+    note(`${joinedText(published)}${isOver(published) ? "" : how}`);
+    return finish({ ...followed, messages: undefined }, isOwn ? "stop" : "detach");
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;
@@ -86,6 +88,13 @@ export async function command(
     (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : "when the agents are ready");
   note(printable(`run ${run}: ${agents}, starts ${start}`));
   return finish(followed);
+}
+
+function checkKey(key: string | null): void {
+  if (key !== null && !IS_KEY.test(key)) {
+    const message = `--key ${JSON.stringify(key)} cannot be sent in an HTTP header`;
+    throw new LoadswarmError("USAGE", message, "Use only printable ASCII characters, with no space at either end.");
+  }
 }
 
 function isOver({ joined }: Published): boolean {

@@ -11,6 +11,8 @@ export const LOGIN_TIMEOUT_MS = 300_000;
 const PROMPT_AFTER_MS = 300;
 /** The user is told why nothing happens after this long. */
 const NOTE_AFTER_MS = 5000;
+/** These lines come from the API server, so they are no prompt, however slowly kubectl ends after them. */
+const OF_THE_SERVER = /^(Warning: |Error from server).*\n?/gm;
 
 export class KubectlWatch {
   /** This is the part of kubectl's stderr that the user has seen. */
@@ -26,7 +28,7 @@ export class KubectlWatch {
         io.stderr.write(printableLines(pending.slice(this.shown.length)));
         this.shown = pending;
       }
-      pending = withoutLog(kubectl.stderr);
+      pending = withoutLog(kubectl.stderr).replace(OF_THE_SERVER, "");
       if (pending === "" && unsaid !== "" && this.waitedMs > NOTE_AFTER_MS) {
         io.stderr.write(printableLines(`${unsaid}\n`));
         unsaid = "";

@@ -4,23 +4,27 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { homedir, tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { type Installed, installedPackage } from "../../support/installed-package.ts";
 import { netnsMissing } from "../../support/netns.ts";
 import { hasReleasedCommit } from "../../support/released-version.ts";
 import { until } from "../../support/until.ts";
-import { type Fields, K8S, PROGRAM_FOLDERS, tool } from "../manifest.ts";
+import { type Fields, PROGRAM_FOLDERS, tool } from "../manifest.ts";
 
 /** The control plane has this address, and so have the registry and all that a test starts with `Cluster.enter`. */
 export const ADDRESS = "10.99.0.1";
 export const REGISTRY = `${ADDRESS}:5000`;
 
 const PROGRAMS = `etcd coredns kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm
-  containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(/\s+/);
+  kube-router ipset containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(
+  /\s+/,
+);
 const PATH = PROGRAM_FOLDERS.join(delimiter);
+const LOCUST = join(homedir(), ".cache/loadswarm-locust");
 /** These limits only end a test that would hang. */
 const COMMAND_MS = 180_000;
 const BUILD_MS = 1_500_000;
@@ -31,6 +35,7 @@ const POLL_MS = 500;
 export function clusterMissing(): string | null {
   const missing = PROGRAMS.filter((program) => tool(program) === null);
   if (!existsSync("/usr/lib/cni/bridge")) missing.push("the CNI plugins");
+  if (!existsSync(join(LOCUST, "bin/locust"))) missing.push("Locust");
   if (missing.length > 0) return `the cluster needs ${missing.join(", ")}, which .ci/run installs`;
   if (!existsSync("/sys/fs/cgroup/memory/tasks")) return "the cluster needs cgroup v1";
   if (!hasReleasedCommit()) return "the last release is not in this clone (git fetch --unshallow)";
@@ -50,21 +55,24 @@ async function resultOf(child: ChildProcess): Promise<Result> {
 
 export class Cluster {
   readonly #folder = mkdtempSync(join(tmpdir(), "loadswarm-cluster-"));
-  /** Commands run in this folder. Like a clone of the repository, it has the folder k8s. */
+  /** Commands run in this folder. It has the installed package's folder k8s. */
   readonly home = join(this.#folder, "home");
   readonly env = {
     PATH: `${this.home}/bin${delimiter}${PATH}`,
     HOME: this.home,
     KUBECONFIG: join(this.#folder, "kubeconfig"),
+    VIRTUAL_ENV: LOCUST,
   };
   readonly #process: ChildProcess;
   readonly #ended: Promise<unknown[]>;
   #pid = "";
 
-  private constructor(nodes: number) {
+  private constructor(nodes: number, { launcher, env }: Installed) {
+    Object.assign(this.env, env);
     mkdirSync(join(this.home, "bin"), { recursive: true });
-    symlinkSync(K8S, join(this.home, "k8s"));
-    symlinkSync(join(K8S, "../node/loadswarm.sh"), join(this.home, "bin/loadswarm"));
+    symlinkSync(join(dirname(launcher), "../../k8s"), join(this.home, "k8s"));
+    symlinkSync(launcher, join(this.home, "bin/loadswarm"));
+    symlinkSync(process.execPath, join(this.home, "bin/node"));
     // In a session of its own, the script outlives a Ctrl-C and can clean up.
     this.#process = spawn(join(import.meta.dirname, "start.sh"), [this.#folder, String(nodes)], {
       env: this.env,
@@ -76,7 +84,7 @@ export class Cluster {
 
   /** Resolves when the nodes node1 to nodeN are ready, and the registry has the images that images.sh builds. */
   static async start(nodes: number): Promise<Cluster> {
-    const cluster = new Cluster(nodes);
+    const cluster = new Cluster(nodes, await installedPackage());
     try {
       await cluster.#untilReady(nodes);
       return cluster;

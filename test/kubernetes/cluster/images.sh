@@ -28,6 +28,8 @@ debian_base=debian:$(sed -n 's/^ARG DEBIAN=//p' Dockerfile)
 node_base=node:$(sed -n 's/^ARG NODE=//p' Dockerfile)
 
 buildah=(buildah --root "$cache/store" --runroot "$cache/run" --storage-driver overlay)
+# An interrupted build leaves a container, which would keep its image from being pruned.
+"${buildah[@]}" rm --all >/dev/null
 exists() { "${buildah[@]}" inspect --type image "localhost/$1" &>/dev/null; }
 
 # build NAME CONTEXT [OPTION...]

@@ -27,7 +27,12 @@ export function documented(command: string, replacements: Replacements = {}): st
 
 /** Returns the first block of code below a heading. */
 export function blockBelow(heading: string, replacements: Replacements = {}): string {
-  const [, block] = new RegExp(`^#+ ${heading}$.*?^\`\`\`\\w+\n(.*?)^\`\`\``, "ms").exec(PAGE) ?? [];
-  assert.ok(block, `docs/kubernetes.md has no code below the heading "${heading}".`);
+  return blockAfter(`#+ ${heading}$`, PAGE, replacements);
+}
+
+/** Returns the first block of code after a line that begins with the pattern `start`. */
+export function blockAfter(start: string, page = PAGE, replacements: Replacements = {}): string {
+  const [, block] = new RegExp(`^${start}.*?^\`\`\`\\w+\n(.*?)^\`\`\``, "ms").exec(page) ?? [];
+  assert.ok(block, `The page has no code after "${start}".`);
   return filledIn(block, replacements);
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# This is the first process of a node's namespaces. It runs containerd, the kubelet and kube-proxy.
+# This is the first process of a node's namespaces. It runs containerd, the kubelet, kube-proxy and kube-router's firewall.
 set -euo pipefail
 [ $$ = 1 ] || { echo "Only control-plane.sh may run this script." >&2; exit 1; }
 name=node$1 address=10.99.0.$((10 + $1)) logs=$PWD/logs
@@ -84,4 +84,9 @@ until [ -S /run/containerd/containerd.sock ]; do sleep 0.05; done
 start kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --node-ip "$address"
 # The size of the conntrack table is a setting of the machine, and with 0 kube-proxy leaves it alone.
 start kube-proxy --kubeconfig "$KUBECONFIG" --cluster-cidr 10.244.0.0/16 --conntrack-max-per-core 0 --oom-score-adj 0
+# This enforces NetworkPolicies, also between the pods of one bridge.
+echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
+until kubectl get node "$name" &>/dev/null; do sleep 0.5; done
+start kube-router --kubeconfig "$KUBECONFIG" --hostname-override "$name" --service-cluster-ip-range 10.96.0.0/16 \
+  --run-firewall --run-router=false --run-service-proxy=false
 wait

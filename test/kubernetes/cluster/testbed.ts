@@ -107,7 +107,7 @@ export class Testbed {
     const isReady = ({ metadata, status }: Fields) =>
       !metadata.deletionTimestamp && status.conditions?.some((each) => each.type === "Ready" && each.status === "True");
     return this.cluster.until(`${count} agents are ready`, async () => {
-      const pods = await this.cluster.list("pods -n loadswarm");
+      const pods = await this.cluster.list("pods -n loadswarm -l loadswarm.io/agent");
       if (pods.length !== count || !pods.every(isReady)) return null;
       return pods.map(({ metadata, spec, status }) => {
         assert.equal(status.containerStatuses[0].restartCount, 0, `${metadata.name} has restarted.`);
@@ -171,6 +171,7 @@ export class Testbed {
     const { stdout, stderr } = await this.cluster.attempt(`set +e
       kubectl -n loadswarm get pods -o wide
       kubectl -n loadswarm events --types Warning | tail
+      kubectl -n loadswarm logs -l app.kubernetes.io/name=loadswarm-job --prefix --tail 20
       kubectl -n loadswarm logs -l loadswarm.io/agent --prefix --tail 200 | grep -v '"level":30' | tail -n 30`);
     return stdout + stderr;
   }

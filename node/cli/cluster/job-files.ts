@@ -1,0 +1,85 @@
+// Collects the files of a test for a Job, and checks that the test loads from a copy of them alone.
+
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { LoadswarmError } from "../../common/errors.ts";
+import { load, type Loaded } from "../../loader/load.ts";
+import type { SourceValues } from "../../loader/options/source-options.ts";
+import type { Environment } from "../../loader/source.ts";
+import { errorOf } from "../source/load-source.ts";
+
+/** The API server refuses a ConfigMap whose values are larger together. */
+const MAX_CONFIG_MAP_BYTES = 2 ** 20;
+
+/** All paths have slashes, and start at the folder that holds the files and the working directory. */
+export interface JobFiles {
+  readonly contents: ReadonlyMap<string, Buffer>;
+  readonly cwd: string;
+}
+
+const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
+const withSlashes = (path: string): string => path.replaceAll(sep, "/");
+
+/** Turns the absolute path of a file into one that also holds in the pod, and leaves any other text alone. */
+export function portable(text: string): string {
+  return isAbsolute(text) && isFile(text) ? withSlashes(relative(".", text)) : text;
+}
+
+/** @throws LoadswarmError PLAN_TOO_LARGE */
+export function filesOf(source: string, { files }: Loaded): JobFiles {
+  // The files of an archive or of a download are gone by now, and the Job makes them again.
+  const read = [source, ...files].map((file) => resolve(file));
+  const paths = [...new Set([...read, ...read.flatMap(packageFilesOf)])].filter(isFile).sort();
+  const sizes = paths
+    .map((path) => ({ path, sizeBytes: statSync(path).size }))
+    .sort((a, b) => b.sizeBytes - a.sizeBytes);
+  const totalBytes = sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  if (totalBytes > MAX_CONFIG_MAP_BYTES) {
+    const message = `the test's files have ${totalBytes.toLocaleString("en-US")} bytes, and a ConfigMap holds 1 MiB`;
+    const hint = `Shrink ${relative(".", sizes[0]!.path)}, or run the test with \`loadswarm publish\`, which takes larger files.`;
+    throw new LoadswarmError("PLAN_TOO_LARGE", message, hint);
+  }
+  const depth = Math.max(0, ...paths.map((path) => relative(".", path).split(sep).lastIndexOf("..") + 1));
+  const root = resolve("../".repeat(depth));
+  const inRoot = (path: string): string => withSlashes(relative(root, path));
+  return { contents: new Map(paths.map((path) => [inRoot(path), readFileSync(path)])), cwd: inRoot(".") };
+}
+
+/** An import from node_modules is found through these files, which are no part of the compiled test. */
+function packageFilesOf(path: string): string[] {
+  const folder = dirname(path);
+  return folder.split(sep).includes("node_modules") ? [join(folder, "package.json"), ...packageFilesOf(folder)] : [];
+}
+
+/** A mistake that shows here would otherwise show only in the Job's log. @throws LoadswarmError PLAN_UNREADABLE */
+export async function checkCopy(
+  source: string,
+  values: SourceValues,
+  env: Environment,
+  files: JobFiles,
+): Promise<void> {
+  const [before, root] = [process.cwd(), realpathSync(mkdtempSync(join(tmpdir(), "loadswarm-job-")))];
+  const python = values.python?.includes(sep) ? resolve(values.python) : (values.python ?? null);
+  const refusal = (problem: string) =>
+    new LoadswarmError(
+      "PLAN_UNREADABLE",
+      `the test would not load in a Job: ${problem}`,
+      "Let the test name its files by relative paths, or run it with `loadswarm publish`.",
+    );
+  try {
+    for (const [path, content] of files.contents) {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), content);
+    }
+    mkdirSync(join(root, files.cwd), { recursive: true });
+    process.chdir(join(root, files.cwd));
+    const result = await load(source, { ...values, python }, { env });
+    if (!result.ok) throw refusal(errorOf(result).message);
+    const outside = result.files.find((file) => !resolve(file).startsWith(root + sep) && isFile(file));
+    if (outside !== undefined) throw refusal(`it reads ${outside} by that absolute path`);
+  } finally {
+    process.chdir(before);
+    rmSync(root, { recursive: true, force: true });
+  }
+}

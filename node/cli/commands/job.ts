@@ -1,0 +1,151 @@
+// `loadswarm job` prints a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace.
+
+import { placeText } from "../../client/kubernetes/failures.ts";
+import { Kubectl } from "../../client/kubernetes/kubectl.ts";
+import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import type { OptionSpec } from "../../loader/options/spec.ts";
+import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
+import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
+import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
+import { jobObjects } from "../cluster/job-objects.ts";
+import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
+import { list } from "../cluster/namespace.ts";
+import { API_SERVICE, type KubeObject, yamlOf } from "../cluster/objects.ts";
+import { checkSchedule } from "../cluster/schedule.ts";
+import type { Invocation } from "../invocation.ts";
+import { checkOutputs } from "../output/outputs.ts";
+import { loadSource } from "../source/load-source.ts";
+import { warn } from "../warnings.ts";
+
+type Values = Invocation<"job">["values"];
+
+/** A CronJob adds 11 characters to its name, and the name of a Job must fit into a label. */
+const MAX_NAME_LENGTH = 52;
+/** `kubectl apply` without --server-side copies an object into an annotation of at most this size. */
+const MAX_ANNOTATION_BYTES = 256 * 1024;
+/** The Job gets no variable of the user's shell, so the test is loaded here with only those that find programs. */
+const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|VIRTUAL_ENV|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
+/** The swarm's own ConfigMaps have these names. */
+const OF_THE_SWARM = /^loadswarm(-plan)?$/;
+const PATH_OPTIONS = new Set(["FILE", "GLOB"]);
+
+export async function command({ values: given, positionals, io }: Invocation<"job">): Promise<number> {
+  const namespace = namespaceOf(given.to);
+  checkFlags(positionals[0]!, given, io);
+  const [source, values] = [portable(positionals[0]!), withPortablePaths(given)];
+  let opened: Promise<Kubectl> | undefined;
+  const kubectl = () => (opened ??= Kubectl.open(namespace, values["kube-context"], io));
+  const variables = await variablesOf(values["env-from"], kubectl, io);
+  const env =
+    variables === null
+      ? io.env
+      : Object.fromEntries(Object.entries(io.env).filter(([name]) => OF_THIS_MACHINE.test(name)));
+  const options = { ...values, env: [...(variables ?? []), ...values.env] };
+  const loaded = await loadSource(source, options, { ...io, env });
+  const files = filesOf(source, loaded);
+  await checkCopy(source, options, env, files);
+  const objects = jobObjects({
+    name: values.name ?? nameOf(loaded.plan.name),
+    namespace,
+    image: values.image ?? (await imageOfAgents(kubectl)),
+    schedule: values.schedule,
+    secrets: values["env-from"],
+    args: [source.replace(/^-/, "./-"), ...argumentsOf(values)],
+    files,
+  });
+  if (JSON.stringify(objects[0]).length > MAX_ANNOTATION_BYTES)
+    warn(
+      "the files are too large for plain `kubectl apply`; use `kubectl create` or `kubectl apply --server-side`",
+      io,
+    );
+  io.stdout.write(yamlOf(objects));
+  return EXIT.pass;
+}
+
+function checkFlags(source: string, values: Values, io: Io): void {
+  if (source === "-") throw new LoadswarmError("USAGE", "a Job cannot read its test from stdin", "Give a file.");
+  if (values.schedule !== null) checkSchedule(values.schedule);
+  if (values.name !== null) checkObjectName("--name", values.name, MAX_NAME_LENGTH);
+  if (OF_THE_SWARM.test(values.name ?? ""))
+    throw new LoadswarmError("USAGE", `--name ${values.name} is that of the agents' ConfigMap`, "Choose another.");
+  if (values.image !== null) checkImage(values.image);
+  for (const secret of values["env-from"]) checkObjectName("--env-from", secret);
+  const outputs = (["json", "junit", "html", "csv", "markdown", "summary-export"] as const).filter(
+    (name) => (values[name] ?? "-") !== "-",
+  );
+  const [lost] = [...outputs, ...values.out.filter((each) => /^(json|csv)=(?!-$)/.test(each)).map(() => "out")];
+  if (lost !== undefined) {
+    const hint = `Give - for the Job's log, or write the file afterwards: loadswarm report --to ${values.to} --html FILE`;
+    throw new LoadswarmError("USAGE", `the file of --${lost} would vanish with the Job's pod`, hint);
+  }
+  checkOutputs(values, [], io);
+}
+
+function withPortablePaths(values: Values): Values {
+  const paths = PUBLISHED_BY_JOB.filter((spec: OptionSpec) => PATH_OPTIONS.has(spec.value ?? "")).map(({ name }) => {
+    const value: unknown = values[name];
+    return [name, Array.isArray(value) ? value.map(portable) : typeof value === "string" ? portable(value) : value];
+  });
+  return { ...values, ...Object.fromEntries(paths) };
+}
+
+/** Writes the options that differ from their defaults as flags again. The image has a Python of its own. */
+function argumentsOf(values: Values): string[] {
+  return PUBLISHED_BY_JOB.filter(({ name }) => name !== "python").flatMap(({ name, type, default: usual }) => {
+    const value: unknown = values[name];
+    if (JSON.stringify(value) === JSON.stringify(usual)) return [];
+    if (type === "duration") return [`--${name}=${isForever(value as number) ? FOREVER : `${value}ms`}`];
+    return [value].flat().map((each) => (each === true ? `--${name}` : `--${name}=${each}`));
+  });
+}
+
+function nameOf(planName: string): string {
+  const words = planName
+    .toLowerCase()
+    .slice(0, MAX_NAME_LENGTH)
+    .match(/[a-z\d]+/g);
+  const name = words?.join("-") ?? "test";
+  return OF_THE_SWARM.test(name) ? `${name}-test` : name;
+}
+
+/** A test may need its variables to load. They are never printed. Resolves to null if a Secret cannot be read. */
+async function variablesOf(
+  secrets: readonly string[],
+  kubectl: () => Promise<Kubectl>,
+  io: Io,
+): Promise<string[] | null> {
+  const variables: string[] = [];
+  for (const secret of secrets) {
+    try {
+      const { data = {} } = await (await kubectl()).get<KubeObject>("secret", secret);
+      for (const [name, value] of Object.entries<string>(data))
+        variables.push(`${name}=${Buffer.from(value, "base64")}`);
+    } catch (error) {
+      if (!(error instanceof LoadswarmError)) throw error;
+      warn(
+        `the Secret ${secret} cannot be read from here, so the test is checked with the variables of this shell`,
+        io,
+      );
+      return null;
+    }
+  }
+  return variables;
+}
+
+async function imageOfAgents(open: () => Promise<Kubectl>): Promise<string> {
+  const kubectl = await open().catch((error: LoadswarmError) => {
+    throw new LoadswarmError(error.code, error.message, "With --image IMAGE, job needs no cluster.", error);
+  });
+  const pods = await list(kubectl, ["pods"], `--selector=${AGENT_SELECTOR}`);
+  const newest = pods.sort((a, b) =>
+    String(b.metadata["creationTimestamp"]).localeCompare(a.metadata["creationTimestamp"]),
+  )[0];
+  const { image, ports } = newest?.["spec"].containers.find(({ name }: KubeObject) => name === "agent") ?? {};
+  if (ports?.some(({ name }: KubeObject) => name === "api")) return image;
+  const problem = newest === undefined ? "has no agents" : `has agents without the Service ${API_SERVICE}`;
+  const hint =
+    "Start a swarm with `loadswarm up`, or prepare the chart as “Tests as Jobs” in docs/kubernetes.md shows.";
+  throw new LoadswarmError("USAGE", `${placeText(kubectl.place)} ${problem}`, hint);
+}

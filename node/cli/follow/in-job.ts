@@ -1,0 +1,45 @@
+// Implements the options that `publish` has for the pod of a Kubernetes Job.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { fetchMembers, runPath } from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import { type Publication, type Published, publishPlan } from "./publish-plan.ts";
+
+/** A network policy admits a new pod only some seconds after its start. */
+const FIRST_CONTACT_MS = 15_000;
+const RETRY_MS = 500;
+
+interface Variables {
+  readonly env: readonly string[];
+  readonly "env-prefix": string | null;
+}
+
+/** A Secret's keys are not known when the Job is written, and their values must not stand in an argument list. */
+export function withPrefixedVariables<V extends Variables>(values: V, io: Io): V {
+  const prefix = values["env-prefix"];
+  if (!prefix) return values;
+  const prefixed = Object.entries(io.env).filter(([name]) => name.startsWith(prefix));
+  return {
+    ...values,
+    env: [...prefixed.map(([name, value]) => `${name.slice(prefix.length)}=${value}`), ...values.env],
+  };
+}
+
+/** A signal that ended the process before the response has come would leave a run that nobody stops. */
+export async function publishOwnRun(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
+  let isInterrupted = false;
+  const undo = io.onInterrupt(() => (isInterrupted = true));
+  const published = await publishPlan(client, publication, io).finally(undo);
+  if (isInterrupted) await client.call({ method: "POST", path: `${runPath(published.response.run)}/stop` });
+  return published;
+}
+
+/** A client gives up at once if no agent has ever responded. The publication reports an error that remains. */
+export async function untilReachable(client: FailoverClient): Promise<void> {
+  for (const sinceMs = performance.now(); performance.now() - sinceMs < FIRST_CONTACT_MS; await sleep(RETRY_MS)) {
+    const outcome: unknown = await fetchMembers((request) => client.call(request)).catch((error: unknown) => error);
+    if (!(outcome instanceof LoadswarmError && outcome.code === "UNREACHABLE")) return;
+  }
+}

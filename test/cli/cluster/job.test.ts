@@ -1,0 +1,167 @@
+// Tests what `loadswarm job` prints and refuses. The cluster's test runs such Jobs.
+
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { it } from "node:test";
+import { COMMAND_SPECS } from "../../../node/cli/args/command-specs.ts";
+import { resolveOptions } from "../../../node/cli/args/options.ts";
+import { checkSchedule } from "../../../node/cli/cluster/schedule.ts";
+import { FakeCluster } from "../../client/kubernetes/fake-cluster.ts";
+import { objectsOf } from "../../kubernetes/manifest.ts";
+import { refusalsOf } from "../../kubernetes/restricted.ts";
+import { FakeIo, runCli } from "../fake-io.ts";
+
+const cluster = new FakeCluster({ secrets: { login: { HOST: "hidden.test" } } });
+const planOf = (step, target = "http://shop.test") =>
+  JSON.stringify({
+    name: "My_Plan",
+    target,
+    scenarios: { s: { executor: "constant-vus", vus: 1, duration: "1s", flow: [step] } },
+  });
+const BINARY = Buffer.from([0, 255, 13, 10]);
+const FILES = {
+  "work/test.js":
+    'import "../lib/a b.js";\nimport "pkg";\nopen("data/body.bin", "b");\nexport default function () {}\n',
+  "lib/a b.js": "\texport const on = 1;\r\n",
+  "work/data/body.bin": BINARY,
+  "work/node_modules/pkg/package.json": '{ "main": "lib/main.js" }',
+  "work/node_modules/pkg/lib/main.js": "export const yes = 1;",
+  "work/absolute.js": `open("${cluster.folder}/work/data/body.bin", "b");\nexport default function () {}`,
+  "work/plan.yaml": planOf({ get: "/" }),
+  "work/env.yaml": planOf({ get: "/" }, "http://{{ env.HOST }}"),
+  "work/large.txt": "a".repeat(2 ** 20 + 1),
+};
+for (const [name, content] of Object.entries(FILES)) {
+  mkdirSync(dirname(`${cluster.folder}/${name}`), { recursive: true });
+  writeFileSync(`${cluster.folder}/${name}`, content);
+}
+process.chdir(`${cluster.folder}/work`);
+
+const job = (args, env = {}) => runCli(["job", ...args], new FakeIo({ ...cluster.env, ...env }));
+
+async function printed(...args) {
+  const { code, out, err } = await job([...args, "--image", "r.test/l:1"]);
+  assert.equal(code, 0, err);
+  const objects = objectsOf(out);
+  const { spec } = objects.at(-1);
+  const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
+  return { out, objects, pod, container: pod.containers[0] };
+}
+
+it("mounts a script's modules, packages and data where they lie, byte for byte, in a restricted pod", async () => {
+  const { objects, pod, container } = await printed(`${cluster.folder}/work/test.js`);
+  const [{ data, binaryData }] = objects;
+  const mounted = container.volumeMounts
+    .filter(({ subPath }) => subPath)
+    .map(({ mountPath, subPath }) => [
+      mountPath,
+      subPath in data ? Buffer.from(data[subPath]) : Buffer.from(binaryData[subPath], "base64"),
+    ]);
+  const expected = Object.entries(FILES)
+    .slice(0, 5)
+    .map(([name, content]) => [`/test/${name}`, Buffer.from(content)]);
+  assert.deepEqual(Object.fromEntries(mounted), Object.fromEntries(expected));
+  assert.deepEqual([container.workingDir, container.args[1], refusalsOf(pod)], ["/test/work", "test.js", []]);
+});
+
+it("gives the Job's publish the same options, and Kubernetes nothing to expand in them", async () => {
+  const flags = [
+    "--rate",
+    "0.5",
+    "-d",
+    "forever",
+    "--timeout",
+    "1m30s",
+    "-H",
+    "A: $(B), $$",
+    "-H",
+    "C: $1",
+    "--http2",
+    "--json",
+    "-",
+  ];
+  const { objects, container } = await printed(
+    "http://shop.test/",
+    ...flags,
+    "--schedule",
+    "@daily",
+    "--to",
+    "k8s://load",
+  );
+  assert.deepEqual(
+    objects.map(({ kind, metadata }) => [kind, metadata.namespace]),
+    [["CronJob", "load"]],
+  );
+  const expanded = container.args
+    .slice(1)
+    .map((arg) => arg.replaceAll(/\$\$|\$\(\w+\)/g, (found) => (found === "$$" ? "$" : "uid")));
+  const valuesOf = async (argv) =>
+    (await resolveOptions("publish", COMMAND_SPECS.publish, [], new Set(), argv, {})).values;
+  const {
+    to,
+    key,
+    "token-file": token,
+    "operator-key": operator,
+    "own-run": owns,
+    ...inJob
+  } = await valuesOf(expanded);
+  assert.partialDeepStrictEqual(await valuesOf(["http://shop.test/", ...flags]), inJob);
+  assert.deepEqual(
+    [to, key, owns, token !== null, operator !== null],
+    [["http://loadswarm-api:7480"], "uid", true, true, true],
+  );
+});
+
+it("checks a test with the variables of its Secret, and prints none of them", async () => {
+  const { out, objects, container } = await printed("env.yaml", "--env-from", "login");
+  assert.deepEqual([objects[1].metadata.name, container.envFrom[0]], ["my-plan", { secretRef: { name: "login" } }]);
+  assert.ok(!out.includes("hidden"));
+});
+
+const REFUSALS = {
+  "a bad schedule": [["plan.yaml", "--schedule", "61 * * * *"], /has no valid minute/],
+  "files beyond 1 MiB": [
+    ["http://shop.test/", "--body-file", "large.txt"],
+    /a ConfigMap holds 1 MiB.*Shrink large.txt/s,
+  ],
+  "a variable that only the shell has": [["env.yaml"], /HOST/],
+  "an absolute path in a script": [["absolute.js"], /would not load in a Job: .*body.bin/],
+  "a file for a report": [["plan.yaml", "--html", "report.html"], /--html would vanish/],
+  "a bad name": [["plan.yaml", "--name", "My_Job"], /is not a name in Kubernetes/],
+  "the name of the agents' ConfigMap": [["plan.yaml", "--name", "loadswarm"], /agents' ConfigMap/],
+  stdin: [["-"], /cannot read its test from stdin/],
+  "a namespace without agents": [["plan.yaml"], /has no agents.*loadswarm up/s],
+};
+for (const [name, [args, message]] of Object.entries(REFUSALS)) {
+  it(`refuses ${name}, and prints no object`, async () => {
+    const { code, out, err } = await job(args, { HOST: "shell.test" });
+    assert.match(err, message);
+    assert.deepEqual([code, out], [104, ""]);
+  });
+}
+
+it("takes the schedules that Kubernetes takes", () => {
+  for (const good of [
+    "* * * * *",
+    "*/5 0-23/2 1,15 JAN-dec sun",
+    "0 3 ? * 1-5",
+    "5/10 * * * *",
+    "@hourly",
+    "@every 1h30m",
+  ])
+    checkSchedule(good);
+  const bad = [
+    "",
+    "* * * *",
+    "* * * * * *",
+    "* 24 * * *",
+    "* * 0 * *",
+    "* * * * 7",
+    "*/0 * * * *",
+    "5-1 * * * *",
+    "x * * * *",
+  ];
+  for (const each of [...bad, "* * * mon *", "1,,2 * * * *", "@reboot", "TZ=UTC * * * * *"])
+    assert.throws(() => checkSchedule(each), { code: "USAGE" }, each);
+});
