@@ -165,6 +165,7 @@ export class Agent {
         quorumWarning.check(snapshot.run, this.#shell.machine);
         refusalWarning.check(snapshot, this.#shell.machine.runs.get(snapshot.run)?.spec.plan.targets ?? []);
       },
+      onReleasing: (released) => this.#shell.holdFrames(released),
       onFinished: (measured) => this.#finished(measured),
       onError: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
     });

@@ -156,7 +156,7 @@ export class LoadEngine {
    *
    * Each thread checks the lease before every batch and before every later request of an iteration. Unsent arrivals
    * that were due before the lease ended are made up later. Arrivals that fall due before a lapsed lease is renewed
-   * are skipped, because other agents own them. Iterations in progress wait for the renewal.
+   * are skipped if other agents may own them. Iterations in progress wait for the renewal.
    */
   setLease(untilMs: number, shareKeptSinceMs?: number): void {
     this.#clock.setLease(untilMs, shareKeptSinceMs);

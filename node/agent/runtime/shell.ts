@@ -45,6 +45,9 @@ export class Shell implements NetworkEvents {
   readonly #pending = new Map<number, PendingReply>();
   /** This queue holds the inputs that the core has not handled yet. */
   readonly #inputs: In[] = [];
+  /** These effects wait until `#holds` is 0 again. */
+  readonly #held: Effect[] = [];
+  #holds = 0;
   #busy = false;
   #stopped = false;
   #nextToken = 1;
@@ -100,6 +103,15 @@ export class Shell implements NetworkEvents {
     });
   }
 
+  /** Sends no frame until `released` resolves, because the next one may tell others that they can take over a share. */
+  holdFrames(released: Promise<unknown>): void {
+    this.#holds++;
+    void released.then(() => {
+      if (--this.#holds > 0 || this.#stopped) return;
+      for (const effect of this.#held.splice(0)) this.#run(effect);
+    });
+  }
+
   /** Stops the shell. Pending commands are rejected and later inputs are ignored. */
   stop(): void {
     this.#stopped = true;
@@ -148,6 +160,8 @@ export class Shell implements NetworkEvents {
 
   #run(effect: Effect): void {
     const { network } = this.#options;
+    const isInOrder = effect.kind === "send" || effect.kind === "unlink" || effect.kind === "left";
+    if (this.#holds > 0 && isInOrder) return void this.#held.push(effect);
     switch (effect.kind) {
       case "send": {
         const member = this.machine.members.get(effect.to);

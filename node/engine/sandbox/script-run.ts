@@ -1,8 +1,9 @@
 // One run of a script on this agent. It has one sandbox at a time, and starts another if that dies under load.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import { endMs } from "../../plan/schedule/duration.ts";
-import { type Assignment, mergeSegments } from "../../plan/schedule/schedule.ts";
+import { type Assignment, losesPositions, mergeSegments } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
@@ -14,6 +15,9 @@ import type { PhaseJob } from "../threads/phase.ts";
 import type { EngineSandbox } from "./engine-sandbox.ts";
 import type { FromSandbox } from "./messages.ts";
 import { RunResults } from "./run-results.ts";
+
+/** The lease of a swarm's member ends within this time, unless a message that follows the assignment renews it. */
+const MAX_LEASE_MS = 1000;
 
 export interface ScriptRunHost {
   readonly member: string;
@@ -73,8 +77,16 @@ export class ScriptRun {
     const hasBegun = this.#host.clock.nowMs() >= load.assignment.startAtMs;
     const { startAtMs } = hasBegun ? load.assignment : assignment;
     const segments = mergeSegments(load.assignment.segments, assignment.segments);
+    const nowMs = this.#host.clock.nowMs();
+    const isUrgent = losesPositions(load.assignment.segments, segments, nowMs, nowMs + MAX_LEASE_MS);
     load.assignment = { ...assignment, startAtMs, segments };
-    if (!load.restarts.isWaiting) this.#send(load, { ...assignment, startAtMs });
+    if (load.restarts.isWaiting) return;
+    this.#send(load, { ...assignment, startAtMs });
+    if (!isUrgent) return;
+    // The sandbox answers in order, so its threads have the assignment by then.
+    const answered = this.#running().prepare();
+    const lapsed = sleep(MAX_LEASE_MS, undefined, { ref: false });
+    this.#host.listener.onReleasing?.(Promise.race([answered.catch(() => {}), lapsed]));
   }
 
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {

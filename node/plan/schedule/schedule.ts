@@ -48,6 +48,22 @@ export function mergeSegments(known: readonly Segment[], update: readonly Segmen
   return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
 }
 
+/** Returns true if `after` lacks a position that `before` has, at any instant from `fromMs` to `toMs`. */
+export function losesPositions(
+  before: readonly Segment[],
+  after: readonly Segment[],
+  fromMs: number,
+  toMs: number,
+): boolean {
+  const changes = [...before, ...after]
+    .map((segment) => segment.fromMs)
+    .filter((atMs) => atMs > fromMs && atMs <= toMs);
+  return [fromMs, ...changes].some((atMs) => {
+    const [had, has] = [stripeAt(before, atMs), stripeAt(after, atMs)];
+    return had.width > 0 && (had.low < has.low || had.low + had.width > has.low + has.width);
+  });
+}
+
 /** Returns segments in which the owner has only those positions that it also had `lagMs` earlier. */
 export function withLaterGains(segments: readonly Segment[], lagMs: number): Segment[] {
   const delayed = segments.map(({ fromMs, stripe }) => ({ fromMs: fromMs + lagMs, stripe }));

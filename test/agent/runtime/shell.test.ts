@@ -201,3 +201,15 @@ describe("the core is woken", () => {
     );
   });
 });
+
+it("frames wait in order while a sandbox may still use a share, and other effects do not", async (t) => {
+  const sends = ["b", "c"].map((to) => ({ kind: "send", to, frame: {} }));
+  const { shell, calls } = setUp(t, () => [...sends, { kind: "lease", untilMs: 5 }]);
+  const released = Promise.withResolvers();
+  shell.holdFrames(released.promise);
+  shell.start();
+  assert.deepEqual(calls.splice(0), ['lease "5"']);
+  released.resolve();
+  await nextTurn();
+  assert.deepEqual(calls, ['send {"to":"b","frame":{}}', 'send {"to":"c","frame":{}}']);
+});

@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RateCurve } from "../../../node/plan/schedule/curve.ts";
-import { OwnArrivals, type Segment } from "../../../node/plan/schedule/schedule.ts";
+import {
+  losesPositions,
+  OwnArrivals,
+  type Segment,
+  stripeAt,
+  withLaterGains,
+} from "../../../node/plan/schedule/schedule.ts";
 import { CIRCLE, cut } from "../../../node/plan/schedule/stripe.ts";
 import type { RateCurveSpec } from "../../../node/plan/types.ts";
 import { type Random, forSeeds } from "../../support/random.ts";
@@ -193,4 +199,26 @@ test("repeated changes to the past add no arrivals, so a peer cannot raise the r
     arrivals.retarget(all, pausedAt(i % 2 === 0 ? 1000 : 1000 + 20 * i));
   }
   assert.ok(taken <= 11, `${taken} in 10 s`);
+});
+
+const MOVING = [0, 1000].map((fromMs, i) => ({ fromMs, stripe: { low: 10 * i, width: 20 } }));
+
+test("an owner that lags gives up positions on time and gains them late", () => {
+  assert.deepEqual(
+    [999, 1000, 1299, 1300].map((atMs) => Object.values(stripeAt(withLaterGains(MOVING, 300), atMs))),
+    [
+      [0, 20],
+      [10, 10],
+      [10, 10],
+      [10, 20],
+    ],
+  );
+});
+
+test("a loss of positions counts only within the given period", () => {
+  assert.deepEqual(
+    [999, 1000].map((toMs) => losesPositions(MOVING.slice(0, 1), MOVING, 0, toMs)),
+    [false, true],
+  );
+  assert.equal(losesPositions(withLaterGains(MOVING, 300), MOVING, 0, 2000), false);
 });
