@@ -44,7 +44,7 @@ export const HANDOVERS: readonly Scenario[] = [
     name: "leave-and-stall",
     description: "an agent leaves, and another is paused for 1-3 s before it learns of that",
     minAgents: 4,
-    seconds: 24,
+    seconds: 32,
     gracefulStopS: 2,
     timeline: [2, 10].flatMap((atS): Planned[] => [
       { atS, fault: { kind: "leave", who: { count: 1 } } },

@@ -32,7 +32,7 @@ const MUTATIONS: readonly Mutation[] = [
     to: "",
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
-    breaks: /never more/,
+    breaks: /never (more|twice)/,
   },
   {
     name: "one observer is enough to exclude a member",
@@ -69,7 +69,7 @@ const MUTATIONS: readonly Mutation[] = [
     to: "return startOf(this.#majorityWindow + windows + 2);",
     also: ["window <= this.#majorityWindow + windows)", "window <= this.#majorityWindow + windows + 1)"],
     scenario: "reject",
-    breaks: /never more/,
+    breaks: /never (more|twice)/,
   },
   {
     name: "growth waits for no acknowledgement",
@@ -77,7 +77,7 @@ const MUTATIONS: readonly Mutation[] = [
     from: "if (acknowledged >= view.number) continue;",
     to: "continue;",
     scenario: "reject",
-    breaks: /never more/,
+    breaks: /never (more|twice)/,
   },
   {
     name: "a stripe moves onto one that a member whose share grows may still use",
@@ -104,7 +104,7 @@ const MUTATIONS: readonly Mutation[] = [
     to: "change.fromWindow",
     scenario: "reject-in-joins",
     agents: 2,
-    breaks: /never more/,
+    breaks: /never (more|twice)/,
   },
   {
     name: "closed links do not shorten the lease",
@@ -114,7 +114,7 @@ const MUTATIONS: readonly Mutation[] = [
     // The silence that follows a closed link also shortens the lease, so that rule is removed too.
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
-    breaks: /never more/,
+    breaks: /never (more|twice)/,
   },
   // All agents make these errors alike, so only the comparison with what they recorded can find them.
   {
