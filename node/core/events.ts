@@ -36,6 +36,8 @@ export interface MemberShare {
   readonly share: number;
   /** The state is that of the member's record, or "unreachable" if this agent has not heard the member lately. */
   readonly state: MemberRecord["state"] | "unreachable";
+  /** The member has been short of CPU in the last 10 s. */
+  readonly isShortOfCpu: boolean;
 }
 
 export interface PhaseResult {

@@ -48,6 +48,8 @@ export interface PeerStatus {
   readonly sentAtMs: number;
   /** The sender enters idle mode in this window unless it learns of activity first. */
   readonly idleFrom: number;
+  /** A long lease that the sender knows of may cover windows up to this one. It is absent once that has passed. */
+  readonly longLeaseUntil?: number;
 }
 
 export interface ViewMember {
@@ -101,11 +103,19 @@ export interface Chain {
   readonly commits: readonly Commit[];
 }
 
+/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/lease/pace.ts). */
+export interface HeartbeatTerms {
+  /** The senders are short of CPU themselves, and ask all members to stretch their timeouts by this factor. */
+  readonly pace?: number;
+  /** A quorum of such heartbeats gives a lease that no link failure shortens. */
+  readonly grantsLongLease?: true;
+}
+
 /**
  * A heartbeat round lists the members that sent a heartbeat in one window, under the same view and with the same set of
- * excluded members.
+ * excluded members and the same terms.
  */
-export interface Heartbeat {
+export interface Heartbeat extends HeartbeatTerms {
   readonly view: number;
   readonly window: number;
   readonly excluded: Bitset;

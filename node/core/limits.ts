@@ -119,6 +119,34 @@ export const RECENTLY_HEARD_MS = 750;
 export const STALL_MS = 1000;
 /** The silence timeout grows by this multiple of the delay of the agent's own turns. */
 export const LAG_FACTOR = 3;
+
+/** These values decide when an agent is short of CPU, and how far the swarm then slows down (agreement/lease/pace.ts). */
+export const SHORTAGE = {
+  /** A turn that is less late than this does not count. With a smaller value, garbage collections would. */
+  lateMs: 100,
+  /** The agent is short of CPU when its delays add up to this. With less, a busy moment would slow down a takeover. */
+  debtMs: 600,
+  /** One delay counts for at most this much. It is below `debtMs`, so that a single stall is never a shortage. */
+  maxCountedMs: 500,
+  /** The sum falls by this fraction of the time in which the agent is punctual. */
+  leak: 0.1,
+  /** The agent counts as short of CPU for this long after a delay. It must reach the next heartbeat of idle mode. */
+  lastsMs: 2500,
+  /** The agent asks for the first of these factors with which the silence timeout covers `margin` times its delay. */
+  factors: [2, 4, 8, 16],
+  margin: 8,
+  /**
+   * A factor applies for this many windows times the factor, which outlasts the stretched silence timeout, and for at
+   * least `minHoldWindows`. With more, takeover would stay slow for longer after the CPU is back.
+   */
+  holdWindows: 3,
+  minHoldWindows: 10,
+  /** The wait for a majority and the interval of pulls grow by at most this factor, because users wait for both. */
+  maxWaitFactor: 4,
+  /** Members below this protocol level take over after the short lease, so no long lease is granted beside them. */
+  level: 3,
+} as const;
+
 /**
  * A member that is missing from this many heartbeat rounds (more in a large swarm) does not count as an observer. A
  * smaller value mistakes live members for lost ones.

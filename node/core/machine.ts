@@ -3,6 +3,7 @@
 
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
+import { Lateness } from "./agreement/failure-detector/lateness.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
@@ -44,6 +45,7 @@ export class SwarmMachine {
   untrustedFrames = 0;
   readonly #out = new Outbox();
   readonly #time = new TimeSync();
+  readonly #lateness = new Lateness();
   readonly #membership: Membership;
   readonly #gossip: Gossip;
   readonly #olderPeers: OlderPeers;
@@ -120,6 +122,7 @@ export class SwarmMachine {
     const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - pausedMs;
+    if (this.#membership.agreement.view.size > 1) this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
@@ -142,12 +145,13 @@ export class SwarmMachine {
     const { agreement } = this.#membership;
     const { chain, view } = agreement;
     const unreachable = new Set(agreement.unreachable(this.#nowMs));
+    const shortOfCpu = new Set(agreement.shortOfCpu(this.#nowMs));
     const inEffect = chain.all().findLast((one) => startOf(one.fromWindow) <= this.#nowMs) ?? view;
     return view.members.flatMap(({ id }) => {
       const member = this.members.get(id);
       if (member === undefined) return [];
       const state = unreachable.has(id) ? "unreachable" : member.state;
-      return [{ member, share: inEffect.stripeOf(id).width / CIRCLE, state }];
+      return [{ member, share: inEffect.stripeOf(id).width / CIRCLE, state, isShortOfCpu: shortOfCpu.has(id) }];
     });
   }
 
@@ -254,10 +258,15 @@ export class SwarmMachine {
     const run = this.runs.get(ofEngine.run);
     const snapshot = run && this.#assignments.handovers.report(run, ofEngine);
     if (!run || !snapshot) return;
-    this.#phases.report(run, snapshot, this.#nowMs);
+    const wasShort = this.#lateness.wasShortSince(this.#time.localMs(run.control.startAtMs ?? NEVER));
+    const totals = wasShort ? { ...snapshot.totals, shortOfCpu: [this.self] } : snapshot.totals;
+    this.#phases.report(run, { ...snapshot, totals }, this.#nowMs);
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
+    // If most members are short of CPU, none could take more of the load, and each change of a weight costs a view.
+    const { agreement } = this.#membership;
+    if (agreement.pace.factor > 1 && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
@@ -343,7 +352,9 @@ export class SwarmMachine {
   /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
   #turn(dueMs: number, localMs: number): void {
     const idle = this.#activity(DISSOLVE_PREPARING_MS) !== 2;
-    if (this.runs.hasWork(this.#nowMs)) this.#membership.agreement.markActive(this.#nowMs);
+    const hasWork = this.runs.hasWork(this.#nowMs);
+    if (hasWork) this.#membership.agreement.markActive(this.#nowMs);
+    this.#membership.agreement.setDemands(this.#lateness.factorAt(localMs), hasWork, this.#nowMs);
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();

@@ -40,6 +40,8 @@ const BASE_MS = 500;
 const MAX_WINDOW = 2 ** 40;
 /** The maximum weight in a view, in hundredths of a worker. A larger weight is an attack or a bug. */
 const MAX_WEIGHT = 100 * MAX_WORKERS;
+/** The maximum factor by which a member may ask the swarm to stretch its timeouts. Agents ask for at most 16. */
+const MAX_PACE = 64;
 /** Maps the wire's `rank` to the core's. The first release sends 1 while a run waits for agents, and treats it as 0. */
 const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
@@ -51,6 +53,7 @@ export function baseOf(peerStatus: Frame["peerStatus"]): number {
 
 export function peerStatusFromWire(wire: Loose): PeerStatus {
   const runs = count(wire, "runs");
+  const longLeaseUntil = count(wire, "longLeaseUntil");
   return {
     lineage: identifier(wire, "lineage"),
     bornMs: number(wire, "bornMs", 0, MAX_TIME_MS),
@@ -60,10 +63,12 @@ export function peerStatusFromWire(wire: Loose): PeerStatus {
     ...(runs === 0 ? {} : { runs }),
     sentAtMs: number(wire, "sentAtMs", 0, MAX_TIME_MS),
     idleFrom: count(wire, "idleFrom"),
+    ...(longLeaseUntil === 0 ? {} : { longLeaseUntil }),
   };
 }
 
-export function heartbeatToWire({ view, window, present, excluded }: Heartbeat, base: number): Loose {
+export function heartbeatToWire(heartbeat: Heartbeat, base: number): Loose {
+  const { view, window, present, excluded, pace, grantsLongLease } = heartbeat;
   const those = bitsetToWire(present);
   const others = bitsetToWire(excluded);
   return {
@@ -73,15 +78,20 @@ export function heartbeatToWire({ view, window, present, excluded }: Heartbeat, 
     presentGaps: those.gaps,
     excluded: others.bits,
     excludedGaps: others.gaps,
+    pace,
+    grantsLongLease,
   };
 }
 
 export function heartbeatFromWire(wire: Loose, base: number): Heartbeat {
+  const pace = count(wire, "pace", MAX_PACE);
   return {
     view: count(wire, "view"),
     window: windowFrom(wire, "window", base),
     excluded: bitsetFromWire(wire, "excluded", "excludedGaps"),
     present: bitsetFromWire(wire, "present", "presentGaps"),
+    ...(pace > 1 ? { pace } : {}),
+    ...(wire["grantsLongLease"] === true ? { grantsLongLease: true } : {}),
   };
 }
 

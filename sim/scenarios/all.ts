@@ -15,6 +15,7 @@ import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
 import { SCALING } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
+import { SHORTAGES } from "./shortages.ts";
 import { STALLS } from "./stalls.ts";
 
 export const SCENARIOS: readonly Scenario[] = [
@@ -25,6 +26,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...PARTITIONS,
   ...REJECTS,
   ...STALLS,
+  ...SHORTAGES,
   ...NETWORK,
   ...IDLE,
   ...MAJORITY_LOSSES,

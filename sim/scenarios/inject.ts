@@ -66,6 +66,8 @@ export class FaultInjector {
         return this.#pause(fault, random);
       case "slow":
         return this.#slow(fault, random);
+      case "starve":
+        return this.#starve(fault, random);
       case "partition":
         return this.#partition(fault, random);
       case "sever":
@@ -171,6 +173,13 @@ export class FaultInjector {
       `main thread delayed by ${byMs.join("-")} ms for ${seconds.toFixed(1)} s: ${agentCount(chosen.length)}`,
     );
     this.#after(seconds, () => this.#note("resume", "main threads are no longer delayed"));
+  }
+
+  #starve({ who, coresEach, forS }: Of<"starve">, random: Random): void {
+    const ids = this.#choose(who, random).map(({ id }) => id);
+    this.#world.starve(ids, coresEach * ids.length, forS * 1000);
+    this.#note("starve", `${(100 * coresEach).toFixed(1)} % of a core each for ${forS} s: ${agentCount(ids.length)}`);
+    this.#after(forS, () => this.#note("resume", "the CPU is back"));
   }
 
   #partition(fault: Of<"partition">, random: Random): void {

@@ -29,6 +29,8 @@ export type Fault =
   | { readonly kind: "pause"; readonly who: HowMany; readonly forS: Drawn; readonly clockToo?: true }
   /** Delays every turn of the main thread's event loop by a time in the range `byMs`. */
   | { readonly kind: "slow"; readonly who: HowMany; readonly byMs: readonly [number, number]; readonly forS: Drawn }
+  /** Puts agents on one host that has this fraction of a core for each of their main threads. */
+  | { readonly kind: "starve"; readonly who: HowMany; readonly coresEach: number; readonly forS: number }
   | {
       readonly kind: "partition";
       readonly parts: readonly number[];
@@ -151,6 +153,7 @@ export type MarkKind =
   | "heal"
   | "network"
   | "saturate"
+  | "starve"
   | "stop"
   | "merge";
 

@@ -11,6 +11,7 @@ import type { EventQueue } from "../base/queue.ts";
 import type { Dialer } from "../network/dialer.ts";
 import type { Directory } from "../network/directory.ts";
 import { CLOSE, type Links } from "../network/links.ts";
+import type { SharedCpu } from "./shared-cpu.ts";
 
 const REPORT_EVERY_MS = 1000;
 /** More events than this at one instant mean a livelock, in which an agent keeps requesting an immediate wake-up. */
@@ -34,6 +35,8 @@ export class Processes {
   readonly #parts: ProcessesParts;
   readonly #queue: EventQueue;
   readonly #hash = new EventHash();
+  /** Holds the agents that are short of CPU. All others handle their inputs in no time. */
+  readonly #cpus = new Map<Agent, SharedCpu>();
 
   constructor(parts: ProcessesParts) {
     this.#parts = parts;
@@ -79,6 +82,18 @@ export class Processes {
     this.#hash.add(input.kind, agent.index, nowMs);
     const effects = agent.machine.handle(input, agent.clock.at(nowMs));
     for (let i = 0; i < effects.length; i++) this.#run(agent, effects[i]!);
+    const cpu = this.#cpus.size === 0 ? undefined : this.#cpus.get(agent);
+    // The stall is queued, so that it begins after the other inputs that have been waiting.
+    if (cpu?.charge(agent, input, effects) === true)
+      this.#queue.push(nowMs, KIND.call, null, () => this.stall(agent, nowMs + cpu.takeBusyMs(agent)));
+  }
+
+  /** Lets agents pay for their inputs on a shared CPU until `untilMs`. */
+  share(agents: readonly Agent[], cpu: SharedCpu, untilMs: number): void {
+    for (const agent of agents) this.#cpus.set(agent, cpu);
+    this.#queue.push(untilMs, KIND.call, null, () => {
+      for (const agent of agents) this.#cpus.delete(agent);
+    });
   }
 
   /** Stalls an agent's main thread until `untilMs`. Its load threads keep running. */

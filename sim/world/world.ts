@@ -20,6 +20,7 @@ import { Directory } from "../network/directory.ts";
 import { Links } from "../network/links.ts";
 import { Partition, type PartitionOptions, Partitions } from "../network/partitions.ts";
 import { type PhaseEffect, Processes } from "./processes.ts";
+import { SharedCpu } from "./shared-cpu.ts";
 
 export { EPOCH_MS } from "../agent/clock.ts";
 
@@ -201,6 +202,12 @@ export class World {
       this.at(nextMs, turn);
     };
     turn();
+  }
+
+  /** Makes the main threads of some agents share a number of cores. Their load threads are not affected. */
+  starve(ids: readonly string[], cores: number, forMs: number): void {
+    const agents = ids.map((id) => this.#get(id));
+    this.#processes.share(agents, new SharedCpu(agents, cores, this.#random), this.#queue.nowMs + forMs);
   }
 
   /** Limits an agent to sending the fraction `capacity` of its current share. */

@@ -116,6 +116,15 @@ const MUTATIONS: readonly Mutation[] = [
     scenario: "reject",
     breaks: /never (more|twice)/,
   },
+  {
+    name: "a takeover ignores long leases",
+    file: "agreement/lease/handoff-barrier.ts",
+    from: "if (window <= longLeaseUntil) break;",
+    to: "",
+    scenario: "cpu-short-reject",
+    agents: 12,
+    breaks: /never more/,
+  },
   // All agents make these errors alike, so only the comparison with what they recorded can find them.
   {
     name: "series that overflow are dropped instead of folded",

@@ -107,3 +107,16 @@ describe("in membership messages, the decoder rejects", () => {
     it(name, () => assert.throws(() => decodeFrame(Uint8Array.from(bytes)), { code: "WIRE_INVALID", message }));
   }
 });
+
+it("the terms of a swarm that is short of CPU survive the wire", () => {
+  const heartbeat = {
+    view: 1,
+    window: WINDOW,
+    excluded: positions(),
+    present: positions(1),
+    pace: 4,
+    grantsLongLease: true,
+  };
+  const frame = { peerStatus: { ...PEER_STATUS, longLeaseUntil: WINDOW + 9 }, heartbeats: [heartbeat] };
+  assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
+});

@@ -3,11 +3,12 @@
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
-import type { Suspicion, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
-import { MUTE_WINDOWS, windowOf } from "../limits.ts";
+import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
+import { LEASE_WINDOWS, MUTE_WINDOWS, SHORTAGE, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
+import { olderIn } from "../view/levels.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
@@ -17,10 +18,11 @@ import { Suspicions } from "./failure-detector/suspicions.ts";
 import { Acks } from "./lease/acks.ts";
 import { HandoffBarrier } from "./lease/handoff-barrier.ts";
 import { HeartbeatDebounce } from "./lease/heartbeat-debounce.ts";
-import { Heartbeats } from "./lease/heartbeats.ts";
+import { Heartbeats, NO_TERMS } from "./lease/heartbeats.ts";
 import { IdleMode, slackOf } from "./lease/idle-mode.ts";
 import { Lease } from "./lease/lease.ts";
 import { Liveness } from "./lease/liveness.ts";
+import { Pace } from "./lease/pace.ts";
 import { stripeOfShare } from "./lease/share.ts";
 import { type Step, Timeline } from "./lease/timeline.ts";
 
@@ -31,6 +33,7 @@ const EMPTY_LIST: readonly never[] = [];
 export class Agreement {
   readonly lineage: Lineage;
   readonly idleMode: IdleMode;
+  readonly pace: Pace;
   readonly chain: Chain;
   readonly #self: MemberId;
   readonly #requests: ViewRequests;
@@ -50,6 +53,11 @@ export class Agreement {
   #commits: Commit[] = [];
   readonly #adopted: Adopted[] = [];
   #window = Number.NEGATIVE_INFINITY;
+  /** This is the window of this agent's last heartbeat, or the one in which it adopted the view if that is later. */
+  #sentWindow: number;
+  /** These are the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
+  #ownPace = 1;
+  #needsLease = false;
   /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
   #hearsSinceWindow: number;
   /** True if input has arrived since the last turn that may change the desired view, a ballot or the planned shares. */
@@ -66,7 +74,9 @@ export class Agreement {
     requests: ViewRequests,
     nowMs: number,
     dropped = nothingDropped(),
+    pace = new Pace(),
   ) {
+    this.pace = pace;
     this.lineage = lineage;
     this.idleMode = new IdleMode(nowMs);
     this.#self = self;
@@ -75,14 +85,14 @@ export class Agreement {
     this.#dropped = dropped;
     this.#heartbeats = new Heartbeats(dropped);
     this.#acks = new Acks(chain);
-    this.#liveness = new Liveness(chain, this.#heartbeats, this.#acks, this.#lease);
+    this.#liveness = new Liveness(chain, this.#heartbeats, this.#acks, this.#lease, pace);
     this.#suspicions = new Suspicions(chain);
     this.#timeline = new Timeline(self);
     this.#handoffBarrier = new HandoffBarrier(self, chain, this.#acks, this.#heartbeats, this.#suspicions);
     this.#failureDetector = new FailureDetector(nowMs);
     this.#proposer = new Proposer(requests);
     this.#position = chain.current.positionOf(self);
-    this.#hearsSinceWindow = windowOf(nowMs);
+    this.#hearsSinceWindow = this.#sentWindow = windowOf(nowMs);
     this.#localSuspicions = new LocalSuspicions(self, chain, nowMs);
     this.#ballots = new Ballots(chain.current, this.#position, dropped);
     this.#watchNeighbours(nowMs);
@@ -107,7 +117,26 @@ export class Agreement {
    */
   hasUrgentUpdates(nowMs: number): boolean {
     const hasUpdates = this.#commits.length > 0 || this.#ballots.hasUpdates() || this.#suspicions.hasUpdates();
-    return hasUpdates || this.#lease.isShort(windowOf(nowMs)) || this.idleMode.isActivating(nowMs);
+    return hasUpdates || this.#dependsOnShortLease(nowMs) || this.idleMode.isActivating(nowMs);
+  }
+
+  /** The short lease needs quick heartbeats. A swarm that is short of CPU cannot afford them unless its load does. */
+  #dependsOnShortLease(nowMs: number): boolean {
+    const window = windowOf(nowMs);
+    if (!this.#lease.isShort(window)) return false;
+    return this.pace.factor === 1 || (this.#needsLease && window > this.pace.longLeaseUntil);
+  }
+
+  /** Records the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
+  setDemands(ownPace: number, needsLease: boolean, nowMs: number): void {
+    this.#ownPace = ownPace;
+    this.#needsLease = needsLease;
+    if (ownPace > 1) this.pace.hear(ownPace, windowOf(nowMs));
+  }
+
+  /** Returns the members whose heartbeats have lately said that they are short of CPU. */
+  shortOfCpu(nowMs: number): MemberId[] {
+    return listed(this.#liveness.shortOfCpu(windowOf(nowMs))).map((position) => this.view.ids[position]!);
   }
 
   /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
@@ -169,7 +198,10 @@ export class Agreement {
   leaseUntilMs(nowMs: number): number {
     if (!this.isMember() && this.widthAt(nowMs) === 0) return Number.NEGATIVE_INFINITY;
     if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
-    return this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs());
+    return Math.max(
+      this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs()),
+      this.#lease.longUntilMs(nowMs, this.pace.factor),
+    );
   }
 
   /** Returns the width of this agent's stripe at the given swarm time, or 0 if it has no share. */
@@ -271,6 +303,8 @@ export class Agreement {
   turn(dueMs: number, nowMs: number, roundTripMs = 0, decides = true): boolean {
     if (!(this.#isStale && decides) && nowMs < this.#nextTurnMs) return false;
     const window = windowOf(nowMs);
+    this.pace.advance(window);
+    this.#failureDetector.pace = this.pace.factor;
     if (this.#failureDetector.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#failureDetector.degradedFromMs())
       this.#lease.shorten(window);
     for (const id of this.#failureDetector.silent(nowMs, this.#lease.majorityWindow >= window - 1))
@@ -282,7 +316,7 @@ export class Agreement {
     this.#isStale = false;
     this.#decide(window, nowMs);
     // Leases end at the start of a window, so the barrier is evaluated for the next window.
-    this.#handoffBarrier.observe(window + 1, nowMs);
+    this.#handoffBarrier.observe(window + 1, nowMs, this.pace.longLeaseUntil);
     const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#handoffBarrier.holders(view, at));
     this.#nextTurnMs = Math.min(
       this.#heartbeatDebounce.dueMs(),
@@ -368,7 +402,9 @@ export class Agreement {
   #mustStayActive(window: number, nowMs: number): boolean {
     if (!this.isMember() || !this.#proposer.wantsNoChange() || this.followed(nowMs) !== this.view) return true;
     return (
-      this.#lease.isShort(window) || !isEmpty(this.#suspicions.excluded()) || !this.#lease.hasRecentMajority(window)
+      this.#dependsOnShortLease(nowMs) ||
+      !isEmpty(this.#suspicions.excluded()) ||
+      !this.#lease.hasRecentMajority(window)
     );
   }
 
@@ -389,7 +425,22 @@ export class Agreement {
   #sendHeartbeat(): void {
     this.#heartbeatDebounce.setPending(null);
     if (this.#position < 0 || this.#ballots.isBound(this.#window)) return;
-    if (this.#liveness.send(this.#window, this.#suspicions.excluded(), this.#position)) this.#isStale = true;
+    const terms = this.#terms();
+    // Late members skip different windows, so no single window would have a quorum unless they make up for those.
+    const missed = this.pace.factor === 1 ? 0 : Math.min(LEASE_WINDOWS, this.#window - this.#sentWindow - 1);
+    for (let window = this.#window - Math.max(0, missed); window <= this.#window; window++) {
+      if (window < this.#window && !this.idleMode.isHeartbeatWindow(window)) continue;
+      if (this.#liveness.send(window, this.#suspicions.excluded(), this.#position, terms)) this.#isStale = true;
+    }
+    this.#sentWindow = Math.max(this.#sentWindow, this.#window);
+  }
+
+  /** An older agent would not wait for a long lease, so none is granted while one is a member or may become one. */
+  #terms(): HeartbeatTerms {
+    if (this.pace.factor === 1) return NO_TERMS;
+    const grants =
+      this.#needsLease && isEmpty(olderIn(this.view, SHORTAGE.level)) && !this.#ballots.mayAddBelow(SHORTAGE.level);
+    return { ...(this.#ownPace > 1 && { pace: this.#ownPace }), ...(grants && { grantsLongLease: true }) };
   }
 
   #takeSuspicion(suspicion: Suspicion | null, nowMs: number): void {
@@ -405,8 +456,10 @@ export class Agreement {
       const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#requests);
       const excluded = this.#suspicions.excluded();
       const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs);
+      this.#ballots.pace = this.pace.factor;
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
-      this.#ballots.lock(window);
+      // An older agent is admitted only after all long leases have ended.
+      if (window > this.pace.longLeaseUntil || !this.#ballots.mayAddBelow(SHORTAGE.level)) this.#ballots.lock(window);
       const commit = this.#ballots.committed();
       if (commit === null || !this.#adopt(commit, nowMs)) return;
     }
@@ -421,6 +474,7 @@ export class Agreement {
     const wasMember = this.isMember();
     this.#position = view.positionOf(this.#self);
     if (!wasMember) this.#hearsSinceWindow = windowOf(nowMs);
+    this.#sentWindow = windowOf(nowMs);
     this.#ballots = new Ballots(view, this.#position, this.#dropped);
     this.#acks.prune();
     this.#suspicions.viewChanged();

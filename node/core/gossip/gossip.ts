@@ -10,6 +10,7 @@ import {
   PULL_APART_EVERY_MS,
   PULL_EVERY_MS,
   QUIET_FLUSH_MS,
+  SHORTAGE,
   SPARE_LINK_MS,
   WINDOW_MS,
   windowOf,
@@ -69,7 +70,8 @@ export class Gossip {
 
   /** Returns this agent's status, which is part of every membership frame. */
   peerStatus(localMs: number): PeerStatus {
-    const { lineage, view, idleMode } = this.#membership.agreement;
+    const { lineage, view, idleMode, pace } = this.#membership.agreement;
+    const { longLeaseUntil } = pace;
     return {
       lineage: lineage.id,
       bornMs: lineage.bornMs,
@@ -79,6 +81,7 @@ export class Gossip {
       runs: this.#deps.runsDigest(),
       sentAtMs: this.#time.stamp(localMs),
       idleFrom: idleMode.idleFrom,
+      ...(longLeaseUntil >= windowOf(this.#time.swarmMs(localMs)) && { longLeaseUntil }),
     };
   }
 
@@ -190,7 +193,7 @@ export class Gossip {
     if (isSame) peer.differsMs = Number.POSITIVE_INFINITY;
     else if (peer.differsMs === Number.POSITIVE_INFINITY) peer.differsMs = localMs;
     else if (
-      localMs >= Math.max(peer.differsMs, this.#memberUpdateMs, this.#comparedMs) + PULL_EVERY_MS &&
+      localMs >= Math.max(peer.differsMs, this.#memberUpdateMs, this.#comparedMs) + this.#pullEveryMs() &&
       !this.#isOtherPeerNext(peer)
     ) {
       this.#comparedMs = localMs;
@@ -299,6 +302,15 @@ export class Gossip {
     if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.#flush(localMs);
   }
 
+  #pace(): number {
+    return this.#membership.agreement.pace.factor;
+  }
+
+  /** A full state is the most expensive frame, and a peer that is short of CPU is usually just late with an update. */
+  #pullEveryMs(): number {
+    return PULL_EVERY_MS * Math.min(SHORTAGE.maxWaitFactor, this.#pace());
+  }
+
   #digest(): number {
     return (this.#membership.members.digest ^ this.#deps.lineageRunsDigest()) >>> 0;
   }
@@ -323,7 +335,7 @@ export class Gossip {
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS + FLUSH_LATE_FACTOR * this.#lateMs);
+    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * this.#lateMs);
     this.#lateMs = 0;
     const members = this.#membership.takeUpdates();
     if (members.length > 0) this.#memberUpdateMs = localMs;
@@ -368,8 +380,8 @@ export class Gossip {
       if (!this.#isSpare(peer)) {
         peer.usedMs = localMs;
         // A link that has been silent this long is dead, and it must be closed before the peer can be dialled again.
-        if (localMs >= peer.heardMs + ZOMBIE_LINK_MS) this.#unlink(peer);
-      } else if (localMs >= peer.usedMs + SPARE_LINK_MS) {
+        if (localMs >= peer.heardMs + ZOMBIE_LINK_MS * this.#pace()) this.#unlink(peer);
+      } else if (localMs >= peer.usedMs + SPARE_LINK_MS * this.#pace()) {
         this.#out.send(peer.id, { goodbye: true });
         this.#unlink(peer);
       }
@@ -384,7 +396,7 @@ export class Gossip {
   }
 
   /** Requests a peer's full state unless the last request was too recent. Returns whether the request was sent. */
-  #pull(peer: Peer, localMs: number, everyMs = PULL_EVERY_MS): boolean {
+  #pull(peer: Peer, localMs: number, everyMs = this.#pullEveryMs()): boolean {
     if (localMs < peer.pulledMs + everyMs) return false;
     peer.pulledMs = localMs;
     this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), pull: true });

@@ -4,7 +4,7 @@
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
 import type { Chain as ChainData, Frame, Lineage, PeerStatus } from "../frame.ts";
-import { DISSOLVE_MS, startOf, windowOf } from "../limits.ts";
+import { DISSOLVE_MS, SHORTAGE, startOf, windowOf } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { Chain } from "../view/chain.ts";
@@ -252,6 +252,9 @@ export class Membership {
    * members may send.
    */
   hear(frame: Frame, from: MemberId, nowMs: number): boolean {
+    const longLeaseUntil = frame.peerStatus?.longLeaseUntil;
+    // This is accepted from any peer, because it only delays a takeover and must reach every agent that hears of its sender.
+    if (longLeaseUntil !== undefined) this.#agreement.pace.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
     const isTrusted = this.#isMember(from);
@@ -285,6 +288,7 @@ export class Membership {
       this.#pendingChanges,
       nowMs,
       this.#out.dropped,
+      agreement.pace,
     );
     this.members.catchUp(chain.all());
     this.#pendingChanges.follow(chain);
@@ -329,7 +333,8 @@ export class Membership {
     // admitted soon.
     const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
-    if (isBound || mayJoin || nowMs < this.#majorityMs + DISSOLVE_MS || this.own().state === "left") return changed;
+    const waitMs = DISSOLVE_MS * Math.min(SHORTAGE.maxWaitFactor, this.#agreement.pace.factor);
+    if (isBound || mayJoin || nowMs < this.#majorityMs + waitMs || this.own().state === "left") return changed;
     this.#majorityMs = nowMs;
     this.#forgetLineage();
     this.hasRequestedJoin = true;

@@ -21,6 +21,7 @@ import {
   isEmpty,
   EMPTY_BITSET,
 } from "../../view/bitset.ts";
+import { levelOf } from "../../view/levels.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
 
 /**
@@ -67,6 +68,8 @@ export class Ballots {
   #fullUpTo = Number.NEGATIVE_INFINITY;
 
   readonly #dropped: Dropped;
+  /** While members are short of CPU, a ballot stays open for this many times as long. */
+  pace = 1;
 
   constructor(view: AgreedView, self: number, dropped = nothingDropped()) {
     this.#view = view;
@@ -108,7 +111,7 @@ export class Ballots {
     if (!this.#mayVote(window, locked?.change ?? wanted!, absent)) return;
     const isEligible = (change: ViewChange) => (locked === null ? isAcceptable(change) : keyOf(change) === locked.key);
     const open = [...this.#proposals]
-      .filter(({ ballot, change }) => ballot > this.#floor && ballot >= window - 1 && isEligible(change))
+      .filter(({ ballot, change }) => ballot > this.#floor && this.#isFresh(ballot, window) && isEligible(change))
       .sort((a, b) => count(b.votes) - count(a.votes) || b.ballot - a.ballot || (a.key < b.key ? -1 : 1));
     const own = locked?.change ?? wanted!;
     // Any member may open a ballot for a locked change, because all members propose the same one and cannot split the
@@ -121,7 +124,7 @@ export class Ballots {
     const isRetry = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
     this.#timeoutWindows = isRetry ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
     this.#votedWindow = window;
-    this.#retryWindow = window + this.#timeoutWindows;
+    this.#retryWindow = window + this.#paced(this.#timeoutWindows);
     this.#vote = choice;
     this.#floor = choice.ballot;
   }
@@ -142,7 +145,7 @@ export class Ballots {
       this.#floor = proposal.ballot;
       this.#vote = proposal;
       this.#votedWindow = window;
-      this.#retryWindow = window + this.#timeoutWindows;
+      this.#retryWindow = window + this.#paced(this.#timeoutWindows);
       this.#markUnsent(proposal);
     }
   }
@@ -163,6 +166,11 @@ export class Ballots {
         return { number: this.#view.number + 1, ballot, change, locks: locks.slice() };
     }
     return null;
+  }
+
+  /** Returns true if any known proposal adds an agent below a protocol level. */
+  mayAddBelow(level: number): boolean {
+    return [...this.#proposals].some(({ change }) => change.added.some((joiner) => levelOf(joiner) < level));
   }
 
   hasUpdates(): boolean {
@@ -189,11 +197,21 @@ export class Ballots {
     const lastVote = this.#vote;
     if (lastVote === null) return true;
     for (const { ballot, change } of this.#proposals) {
-      if (ballot > this.#floor && ballot >= window - 1 && hasSameMembers(change, lastVote.change)) return true;
+      if (ballot > this.#floor && this.#isFresh(ballot, window) && hasSameMembers(change, lastVote.change)) return true;
     }
     if (window <= this.#floor) return false;
-    const isOutdated = !hasSameMembers(wanted, lastVote.change) && window >= this.#votedWindow + TIMEOUT_WINDOWS;
+    const isOutdated =
+      !hasSameMembers(wanted, lastVote.change) && window >= this.#votedWindow + this.#paced(TIMEOUT_WINDOWS);
     return isOutdated || window >= this.#retryWindow || !this.#canWin(lastVote, absent);
+  }
+
+  /** Returns true if a ballot is recent enough to be joined instead of opening another. */
+  #isFresh(ballot: number, window: number): boolean {
+    return ballot >= window - this.#paced(1);
+  }
+
+  #paced(windows: number): number {
+    return Math.min(MAX_TIMEOUT_WINDOWS, this.pace * windows);
   }
 
   #canWin(proposal: Proposal, absent: Bitset): boolean {

@@ -41,6 +41,8 @@ export class FailureDetector {
    * links.
    */
   #roundTripMs = 0;
+  /** The silence timeout is stretched by this factor while members are short of CPU. */
+  pace = 1;
 
   constructor(nowMs: number) {
     this.#lastTurnMs = nowMs;
@@ -183,6 +185,7 @@ export class FailureDetector {
   #timeoutMs(): number {
     return (
       (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) +
+      (this.pace - 1) * SILENT_MS +
       LAG_FACTOR * this.#lagMs +
       SILENT_ROUND_TRIPS * this.#roundTripMs
     );

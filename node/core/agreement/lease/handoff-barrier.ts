@@ -32,10 +32,12 @@ export class HandoffBarrier {
 
   /**
    * Records the members whose short lease certainly ends before `window`. A closed link counts as a hint for only a few
-   * seconds, but a lease that has ended stays ended until a majority renews it.
+   * seconds, but a lease that has ended stays ended until a majority renews it. Up to the window `longLeaseUntil`,
+   * any member may hold a long lease, so hints prove nothing.
    */
-  observe(window: number, nowMs: number): void {
+  observe(window: number, nowMs: number, longLeaseUntil = 0): void {
     for (const id of this.#suspicions.closed(nowMs)) {
+      if (window <= longLeaseUntil) break;
       if (this.#ended.has(id) || this.#mayHaveBeenRenewed(id, window - 1) || !this.#suspicions.isClosed(id, nowMs))
         continue;
       const held = this.#held(id, this.#chain.all());

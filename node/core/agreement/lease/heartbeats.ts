@@ -2,7 +2,7 @@
 // sees the bits of a majority holds a lease.
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
-import type { Bitset, Heartbeat } from "../../frame.ts";
+import type { Bitset, Heartbeat, HeartbeatTerms } from "../../frame.ts";
 import { FRAME_LISTS, MAX_GROUPS_PER_WINDOW, HEARTBEATS_KEPT } from "../../limits.ts";
 import {
   count,
@@ -21,12 +21,13 @@ import type { AgreedView } from "../../view/view.ts";
 
 /**
  * A group holds the members that sent a heartbeat in the same window, under the same view and with the same excluded
- * set.
+ * set and terms.
  */
 export interface HeartbeatGroup {
   readonly view: AgreedView;
   readonly window: number;
   readonly excluded: Bitset;
+  readonly terms: HeartbeatTerms;
   present: Uint32Array;
   /** This is the number of members in `present`. */
   count: number;
@@ -51,6 +52,7 @@ interface Window {
 }
 
 const NO_GROUPS: readonly HeartbeatGroup[] = [];
+export const NO_TERMS: HeartbeatTerms = {};
 
 export class Heartbeats {
   readonly #dropped: Dropped;
@@ -70,11 +72,11 @@ export class Heartbeats {
    */
   merge(heartbeat: Heartbeat, view: AgreedView): HeartbeatGroup | null {
     if (heartbeat.window < this.#oldestWindow) return null;
-    const known = this.#known(view, heartbeat.window, heartbeat.excluded);
+    const known = this.#known(view, heartbeat.window, heartbeat.excluded, heartbeat);
     // Nearly all received heartbeats are duplicates, so they are validated only if they contain a new bit.
     if (known !== undefined && isWithin(heartbeat.present, known.present)) return null;
     if (!fits(heartbeat.present, view.size) || !fits(heartbeat.excluded, view.size)) return null;
-    const group = known ?? this.#add(view, heartbeat.window, heartbeat.excluded);
+    const group = known ?? this.#add(view, heartbeat.window, heartbeat.excluded, termsOf(heartbeat));
     if (group === null || isWithin(heartbeat.present, group.present)) return null;
     if (heartbeat.present.length === group.present.length && isWithin(group.present, heartbeat.present))
       share(group, heartbeat);
@@ -84,8 +86,8 @@ export class Heartbeats {
   }
 
   /** Sets this agent's own heartbeat bit. Returns its group, or null if the bit was already set or there is no room. */
-  set(view: AgreedView, window: number, excluded: Bitset, position: number): HeartbeatGroup | null {
-    const group = this.#known(view, window, excluded) ?? this.#add(view, window, excluded);
+  set(view: AgreedView, window: number, excluded: Bitset, position: number, terms = NO_TERMS): HeartbeatGroup | null {
+    const group = this.#known(view, window, excluded, terms) ?? this.#add(view, window, excluded, terms);
     if (group === null || has(group.present, position)) return null;
     insert(writablePresent(group), position);
     this.#changed(group);
@@ -106,12 +108,14 @@ export class Heartbeats {
 
   /**
    * Returns the members that sent a heartbeat under `view` in `window` and did not exclude the member at `position`.
+   * With `isLongLease`, only those count that granted a long lease.
    */
-  presentFor(position: number, view: AgreedView, window: number): Bitset {
+  presentFor(position: number, view: AgreedView, window: number, isLongLease = false): Bitset {
     let only: HeartbeatGroup | null = null;
     let all: Uint32Array | null = null;
     for (const group of this.in(window)) {
       if (group.view !== view || has(group.excluded, position)) continue;
+      if (isLongLease && group.terms.grantsLongLease !== true) continue;
       if (only === null) only = group;
       else {
         all ??= only.present.slice();
@@ -121,12 +125,16 @@ export class Heartbeats {
     return all ?? only?.present ?? emptyBitset(view.size);
   }
 
-  /** Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). */
-  presentIn(view: AgreedView, fromWindow: number, beforeWindow: number): Uint32Array {
+  /**
+   * Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). With
+   * `isShortOfCpu`, only those count that asked for a slower pace.
+   */
+  presentIn(view: AgreedView, fromWindow: number, beforeWindow: number, isShortOfCpu = false): Uint32Array {
     const present = emptyBitset(view.size);
     const others = new Map<AgreedView, Uint32Array>();
     for (let window = fromWindow; window < beforeWindow; window++) {
       for (const group of this.in(window)) {
+        if (isShortOfCpu && group.terms.pace === undefined) continue;
         if (group.view === view) insertAll(present, group.present);
         else insertAll(emptySetOf(others, group.view), group.present);
       }
@@ -175,13 +183,13 @@ export class Heartbeats {
   }
 
   /** Creates a group, or returns null if the window already has the maximum number of groups. */
-  #add(view: AgreedView, window: number, excluded: Bitset): HeartbeatGroup | null {
+  #add(view: AgreedView, window: number, excluded: Bitset, terms: HeartbeatTerms): HeartbeatGroup | null {
     if (this.in(window).length >= MAX_GROUPS_PER_WINDOW) {
       this.#dropped.roll_calls++;
       return null;
     }
     const initial = { present: emptyBitset(view.size), count: 0, countedIn: 0, message: null, isUnsent: false };
-    const group: HeartbeatGroup = { view, window, excluded, ...initial };
+    const group: HeartbeatGroup = { view, window, excluded, terms, ...initial };
     const found: Window = this.#window(window) ?? { number: window, groups: [], byExcludedHash: new Map(), count: 0 };
     if (found.groups.length === 0) this.#windows.set(window, found);
     found.groups.push(group);
@@ -192,14 +200,14 @@ export class Heartbeats {
     return group;
   }
 
-  #known(view: AgreedView, window: number, excluded: Bitset): HeartbeatGroup | undefined {
+  #known(view: AgreedView, window: number, excluded: Bitset, terms: HeartbeatTerms): HeartbeatGroup | undefined {
     const found = this.#window(window);
     const first = found?.groups[0];
     // Without failures a window has only one group, so the first is checked before hashing.
-    if (first?.excluded === excluded && first.view === view) return first;
+    if (first?.excluded === excluded && first.view === view && isSameTerms(first.terms, terms)) return first;
     return found?.byExcludedHash
       .get(hashOf(excluded))
-      ?.find((group) => group.view === view && isSame(group.excluded, excluded));
+      ?.find((group) => group.view === view && isSame(group.excluded, excluded) && isSameTerms(group.terms, terms));
   }
 
   #window(number: number): Window | undefined {
@@ -222,6 +230,15 @@ export class Heartbeats {
   }
 }
 
+function termsOf({ pace, grantsLongLease }: HeartbeatTerms): HeartbeatTerms {
+  if (pace === undefined && grantsLongLease === undefined) return NO_TERMS;
+  return { ...(pace !== undefined && { pace }), ...(grantsLongLease && { grantsLongLease }) };
+}
+
+function isSameTerms(a: HeartbeatTerms, b: HeartbeatTerms): boolean {
+  return a.pace === b.pace && a.grantsLongLease === b.grantsLongLease;
+}
+
 /** Returns the bitset stored for `view`, and creates an empty one if there is none. */
 function emptySetOf(sets: Map<AgreedView, Uint32Array>, view: AgreedView): Uint32Array {
   const known = sets.get(view) ?? emptyBitset(view.size);
@@ -231,8 +248,8 @@ function emptySetOf(sets: Map<AgreedView, Uint32Array>, view: AgreedView): Uint3
 
 /** Returns the group as a message. The message is immutable, because frames share it. */
 function toMessage(group: HeartbeatGroup): Heartbeat {
-  const { view, window, excluded, present } = group;
-  return (group.message ??= { view: view.number, window, excluded, present });
+  const { view, window, excluded, present, terms } = group;
+  return (group.message ??= { view: view.number, window, excluded, present, ...terms });
 }
 
 /**

@@ -11,6 +11,7 @@ import {
 
 export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;
+  #longLeaseWindow = Number.NEGATIVE_INFINITY;
   #shortUntilWindow = Number.NEGATIVE_INFINITY;
   /** This was the newest majority window when the lease last expired. Only a newer majority can renew the lease. */
   #expiredMajorityWindow = Number.NEGATIVE_INFINITY;
@@ -23,6 +24,24 @@ export class Lease {
   /** Records that a majority that does not exclude this agent sent heartbeats in `window`. */
   sawMajority(window: number): void {
     this.#majorityWindow = Math.max(this.#majorityWindow, window);
+  }
+
+  /** Returns the newest window in which a majority granted this agent a long lease. */
+  get longLeaseWindow(): number {
+    return this.#longLeaseWindow;
+  }
+
+  sawLongLease(window: number): void {
+    this.#longLeaseWindow = Math.max(this.#longLeaseWindow, window);
+  }
+
+  /**
+   * Returns the deadline for the load threads that the long lease allows. It holds whatever happens to the links, and it
+   * waits `pace` times as long for a main thread that is known to be late.
+   */
+  longUntilMs(nowMs: number, pace: number): number {
+    const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);
+    return endMs > nowMs ? Math.min(endMs, nowMs + pace * LEASE_RENEWAL_MS) : Number.NEGATIVE_INFINITY;
   }
 
   /** Returns true if the newest majority is recent enough for idle mode, in which heartbeats travel slowly. */

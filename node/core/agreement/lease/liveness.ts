@@ -2,12 +2,13 @@
 // which windows this agent had a majority.
 
 import type { Bitset, Heartbeat } from "../../frame.ts";
-import { MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS, UNREACHABLE_EXTRA_WINDOWS } from "../../limits.ts";
+import { HEARTBEATS_KEPT, MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS, UNREACHABLE_EXTRA_WINDOWS } from "../../limits.ts";
 import { complement, has, insert, EMPTY_BITSET } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { Acks } from "./acks.ts";
-import type { HeartbeatGroup, Heartbeats } from "./heartbeats.ts";
+import { type HeartbeatGroup, type Heartbeats, NO_TERMS } from "./heartbeats.ts";
 import type { Lease } from "./lease.ts";
+import { Pace } from "./pace.ts";
 
 /** Each gossip hop reaches this many further agents: all neighbours except the sender. */
 const SPREAD = 2 * RINGS - 1;
@@ -29,8 +30,10 @@ export class Liveness {
   readonly #heartbeats: Heartbeats;
   readonly #acks: Acks;
   readonly #lease: Lease;
+  readonly #pace: Pace;
 
-  constructor(chain: Chain, heartbeats: Heartbeats, acks: Acks, lease: Lease) {
+  constructor(chain: Chain, heartbeats: Heartbeats, acks: Acks, lease: Lease, pace = new Pace()) {
+    this.#pace = pace;
     this.#chain = chain;
     this.#heartbeats = heartbeats;
     this.#acks = acks;
@@ -49,6 +52,7 @@ export class Liveness {
       const view = heartbeat.window > nowWindow + 1 ? undefined : this.#chain.at(heartbeat.view);
       const group = view === undefined ? null : this.#heartbeats.merge(heartbeat, view);
       if (group === null) continue;
+      this.#notePace(group);
       if (this.#noteAcks(group)) isNewAck = true;
       if (this.#matters(group, position) && !windows.includes(group.window)) windows.push(group.window);
     }
@@ -57,9 +61,10 @@ export class Liveness {
   }
 
   /** Records this agent's own heartbeat. Returns true if it is the agent's first under the current view. */
-  send(window: number, excluded: Bitset, position: number): boolean {
-    const group = this.#heartbeats.set(this.#chain.current, window, excluded, position);
+  send(window: number, excluded: Bitset, position: number, terms = NO_TERMS): boolean {
+    const group = this.#heartbeats.set(this.#chain.current, window, excluded, position, terms);
     if (group === null) return false;
+    this.#notePace(group);
     if (this.#matters(group, position)) this.#lookForMajority(window, position);
     return this.#noteAcks(group);
   }
@@ -72,7 +77,7 @@ export class Liveness {
    * Without the quorum check, every agent on a slow network would exclude different members and gossip that set.
    */
   recentlyPresent(window: number, sinceWindow: number): Bitset | null {
-    const windows = presenceWindows(this.#chain.current.size);
+    const windows = this.#presenceWindows();
     if (window < sinceWindow + 2 * windows) return null;
     const present = this.#present(window, windows);
     return this.#chain.current.isQuorum(present) ? present : null;
@@ -82,17 +87,24 @@ export class Liveness {
    * Returns the members with a heartbeat in this window or the previous one, which is too recent for them to be silent.
    */
   recentSenders(window: number): Bitset {
-    return this.#heartbeats.presentIn(this.#chain.current, window - 1, window + 1);
+    return this.#heartbeats.presentIn(this.#chain.current, window - this.#pace.factor, window + 1);
+  }
+
+  /** Returns the members that have been short of CPU in any of the windows whose heartbeats are kept. */
+  shortOfCpu(window: number): Bitset {
+    return this.#heartbeats.presentIn(this.#chain.current, window - HEARTBEATS_KEPT, window + 1, true);
   }
 
   /**
    * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. The set is empty if this agent sees no
-   * majority, because it may then be the isolated one.
+   * majority, because it may then be the isolated one, and while the pace allows for a silence that is nearly as long.
    */
   mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
     const seesMajority = window <= this.#lease.majorityWindow + presenceWindows(size);
-    if (!seesMajority || window < sinceWindow + MUTE_WINDOWS) return EMPTY_BITSET;
+    const mayBeLate = this.#presenceWindows() >= MUTE_WINDOWS / 2;
+    if (!seesMajority || (this.#pace.factor > 1 && mayBeLate) || window < sinceWindow + MUTE_WINDOWS)
+      return EMPTY_BITSET;
     return complement(this.#present(window, MUTE_WINDOWS), size);
   }
 
@@ -109,7 +121,16 @@ export class Liveness {
   }
 
   #overdueWindows(): number {
-    return presenceWindows(this.#chain.current.size) + UNREACHABLE_EXTRA_WINDOWS;
+    return this.#presenceWindows() + UNREACHABLE_EXTRA_WINDOWS;
+  }
+
+  #presenceWindows(): number {
+    return Math.min(HEARTBEATS_KEPT, this.#pace.factor * presenceWindows(this.#chain.current.size));
+  }
+
+  #notePace({ terms, window }: HeartbeatGroup): void {
+    if (terms.pace !== undefined) this.#pace.hear(terms.pace, window);
+    if (terms.grantsLongLease) this.#pace.grant(window);
   }
 
   /**
@@ -135,12 +156,16 @@ export class Liveness {
    * Returns true if the group could extend this agent's lease. That includes a leaver (position -1), which renews its
    * lease under the view that removes it until that view takes effect.
    */
-  #matters({ view, window, excluded }: HeartbeatGroup, position: number): boolean {
-    return view === this.#chain.current && window > this.#lease.majorityWindow && !has(excluded, position);
+  #matters({ view, window, excluded, terms }: HeartbeatGroup, position: number): boolean {
+    const knownWindow = terms.grantsLongLease ? this.#lease.longLeaseWindow : this.#lease.majorityWindow;
+    return view === this.#chain.current && window > knownWindow && !has(excluded, position);
   }
 
   #lookForMajority(window: number, position: number): void {
     const view = this.#chain.current;
+    const mayBeLong = window > this.#lease.longLeaseWindow && window < this.#pace.longLeaseUntil;
+    if (mayBeLong && view.isQuorum(this.#heartbeats.presentFor(position, view, window, true)))
+      this.#lease.sawLongLease(window);
     if (window <= this.#lease.majorityWindow) return;
     if (view.isQuorum(this.#heartbeats.presentFor(position, view, window))) this.#lease.sawMajority(window);
   }
