@@ -100,6 +100,8 @@ export interface MemberView {
   /** A member with a lower protocol level than this agent's is outdated, and cannot run every plan that this agent can. */
   readonly protocolLevel: number;
   readonly outdated: boolean;
+  /** The member has been short of CPU in the last 10 s. It is absent otherwise. */
+  readonly shortOfCpu?: true;
 }
 
 export class Agent {
@@ -497,7 +499,7 @@ export class Agent {
   /** Returns the members of the agreed view, each with its current share of the load. */
   members(): MemberView[] {
     const { machine } = this.#shell;
-    return machine.memberShares().map(({ member: { id, name, zone, weight, api }, share, state }) => ({
+    return machine.memberShares().map(({ member: { id, name, zone, weight, api }, share, state, isShortOfCpu }) => ({
       id,
       name,
       zone,
@@ -507,6 +509,7 @@ export class Agent {
       api,
       protocolLevel: machine.levelOf(id),
       outdated: machine.levelOf(id) < PROTOCOL_LEVEL,
+      ...(isShortOfCpu && { shortOfCpu: true as const }),
     }));
   }
 

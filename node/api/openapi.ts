@@ -66,6 +66,7 @@ const MEMBER = {
   api: TEXT,
   protocolLevel: NUMBER,
   outdated: { type: "boolean", description: "Whether the member runs an older release than this agent" },
+  shortOfCpu: { type: "boolean", description: "Present if the member has been short of CPU in the last 10 s" },
 };
 const SWARM = shape("Information about the swarm", {
   self: TEXT,

@@ -12,6 +12,8 @@ const NO_QUORUM =
   "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n";
 /** Stored runs are shown until the table has this many rows, so that the members stay on the screen. */
 const MAX_LISTED = 20;
+const SHORT_OF_CPU =
+  "wait for a core\nThe swarm has stretched its timeouts, so taking over from a lost agent is slower.\n";
 const OUTDATED = "run an older release\nPlans that use newer features are refused until those agents are upgraded.\n";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
@@ -24,10 +26,11 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     return EXIT.pass;
   }
   const outdated = new Set(swarm.members.filter((one) => "outdated" in one && one.outdated).map(({ id }) => id));
+  const short = new Set(swarm.members.filter((one) => "shortOfCpu" in one && one.shortOfCpu).map(({ id }) => id));
   const members = swarm.members.map(({ id, name, zone, state, weight, share, api }) => [
     `${id === swarm.self ? "*" : " "} ${name}`,
     zone || "-",
-    outdated.has(id) ? `${state}, outdated` : state,
+    [state, ...(outdated.has(id) ? ["outdated"] : []), ...(short.has(id) ? ["short of CPU"] : [])].join(", "),
     trim(weight),
     percent(share),
     api || "-",
@@ -38,6 +41,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     const unreachable = swarm.members.filter(({ state }) => state === "unreachable").length;
     io.stdout.write(`\nno quorum: ${unreachable} of ${members.length} members are unreachable\n${NO_QUORUM}`);
   }
+  if (short.size > 0) io.stdout.write(`\nshort of CPU: ${short.size} of ${members.length} members ${SHORT_OF_CPU}`);
   if (outdated.size > 0) io.stdout.write(`\noutdated: ${outdated.size} of ${members.length} members ${OUTDATED}`);
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
