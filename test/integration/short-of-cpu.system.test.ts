@@ -115,4 +115,22 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     assertNoneLost(agents);
     assertOnce(linesOf("late"));
   });
+
+  it("go on alone after a pause during which the other of two has left", async () => {
+    const agents = await startSwarm(2);
+    const { self, members } = await membersOf(agents[0]);
+    // Only the first member can agree on its own leave without the other.
+    const [leaver, paused] = members[0].id === self ? agents : agents.toReversed();
+    const { ended } = await publish("paused", 100, 120, paused);
+    paused.child.kill("SIGSTOP");
+    leaver.child.kill("SIGTERM");
+    await once(leaver.child, "exit");
+    const sentBefore = linesOf("paused").length;
+    paused.child.kill("SIGCONT");
+    await until("the load goes on", () => linesOf("paused").length > sentBefore + 200, 20_000);
+    assert.equal((await membersOf(paused)).members.length, 1);
+    await loadswarm("stop", "--all", "--to", paused.api);
+    await ended;
+    assertOnce(linesOf("paused"));
+  });
 });

@@ -3,6 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";
+import { STALL_MS } from "../../core/limits.ts";
 import { SwarmMachine } from "../../core/machine.ts";
 import type { Logger } from "../../mesh/logger.ts";
 import type { Network, NetworkEvents } from "../../mesh/network.ts";
@@ -225,7 +226,10 @@ export class Shell implements NetworkEvents {
       return;
     }
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
-    this.input({ kind: "wake" });
+    // Node runs timers before it reads sockets. After a stall, a write to a peer that has gone meanwhile would destroy the
+    // socket together with the frames that wait in it.
+    if (-waitMs >= STALL_MS) setImmediate(() => this.input({ kind: "wake" }));
+    else this.input({ kind: "wake" });
   };
 }
 
