@@ -285,7 +285,7 @@ describe("other routes", () => {
       self,
       quorum: true,
       view: { members: 1 },
-      members: [{ ...one, protocolLevel: 2, outdated: false }],
+      members: [{ ...one, protocolLevel: 3, outdated: false }],
     });
   });
 

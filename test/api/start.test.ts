@@ -43,7 +43,7 @@ describe("two agents", () => {
       weight: 1,
       share: 0.5,
       api: agents[1]!.apiUrl,
-      protocolLevel: 2,
+      protocolLevel: 3,
       outdated: false,
     });
   });
