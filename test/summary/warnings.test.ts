@@ -92,7 +92,7 @@ test("no threshold has passed while the end of the run is unknown", () => {
 test("a partial summary without any results is marked in every output, and fails in JUnit", () => {
   const summary = asPartial(emptySummary("run-1", "plan"));
   for (const output of outputsOf(summary)) {
-    assert.match(output, /partial: all agents/i);
+    assert.match(output, /partial: the agents stopped sending results/i);
     assert.doesNotMatch(output, /NaN|undefined|Infinity/);
   }
   assert.match(junit(summary), /<failure message="partial/);
