@@ -143,7 +143,7 @@ export class Testbed {
    * Publishes a run without an end, and calls `change` once these agents carry it. `change` returns the agents that
    * should carry it afterwards, and when they do, the run is stopped. One `loadswarm publish` follows it all along.
    */
-  async during(agents: readonly Agent[], change: () => Promise<readonly Agent[]>): Promise<Ended> {
+  async during(agents: readonly Agent[], change: () => Promise<readonly Agent[]>, mayLose = false): Promise<Ended> {
     this.target.clearLog();
     const ended = this.follow(documented("loadswarm publish plan.yaml --to k8s://loadswarm"));
     const endedEarly = ended.then(({ stdout, stderr }) => assert.fail(`publish ended early:\n${stderr}${stdout}`));
@@ -151,6 +151,9 @@ export class Testbed {
       const run = await this.cluster.until("the run begins", async () => this.target.runs()[0]);
       await this.untilCarriedBy(run, agents);
       await this.untilCarriedBy(run, await change());
+      // A pod that starts can stall the others on these few cores, and a stop would drop what they are still making up.
+      if (!mayLose)
+        await this.cluster.until("no arrival is missing", async () => !missedIn(this.target.hits(run)).length);
     })();
     await Promise.race([changed, endedEarly]);
     await this.type("loadswarm stop --all --to k8s://loadswarm");
@@ -186,9 +189,13 @@ export function assertExact({ code, stdout, summary, hits }: Ended): void {
     stdout,
   );
   assert.equal(twice(hits, 0, Infinity), 0, "Arrivals were sent twice.");
-  // A stop may take a second to reach all agents, so only the arrivals before that must be complete.
+  const missed = missedIn(hits);
+  assert.deepEqual(missed, [], `The target missed the arrivals ${missed.slice(0, 50)}.\n${stdout}`);
+}
+
+/** A stop may take a second to reach all agents, so only the arrivals before the last second must be complete. */
+function missedIn(hits: Ended["hits"]): number[] {
   const received = new Set(hits.map(({ k }) => k));
   const due = Array.from({ length: Math.max(...received) - RATE }, (_, k) => k);
-  const missed = due.filter((k) => !received.has(k));
-  assert.deepEqual(missed, [], `The target missed the arrivals ${missed.slice(0, 50)}.\n${stdout}`);
+  return due.filter((k) => !received.has(k));
 }
