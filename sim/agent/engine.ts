@@ -149,6 +149,8 @@ export class SimulatedEngine {
       work.changesAtMs = Number.NEGATIVE_INFINITY;
       // Arrivals in the interval that the clock step skipped were never due on this agent.
       if (isStep) work.arrivals?.skipUntil(localMs + offsetMs);
+      // Those that a small step makes due are sent now at the earliest, and so not at all if the lease has ended.
+      else if (localMs > this.#lease.untilMs) this.#take(work, localMs, localMs);
     }
   }
 

@@ -19,7 +19,7 @@ export const SHORTAGES: readonly Scenario[] = [
     minAgents: 2,
     seconds: 50,
     timeline: [{ atS: 4, fault: starve(0.9, 30) }],
-    guarantees: [NO_FALSE_LOSSES, takesOver("starve", 10_000), AFTER_SHORTAGE],
+    guarantees: [NO_FALSE_LOSSES, AFTER_SHORTAGE],
   },
   {
     name: "cpu-starved",

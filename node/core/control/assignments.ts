@@ -14,6 +14,12 @@ import { endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/ru
 import type { Runs } from "../runs/runs.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
+/**
+ * The engine still sends an arrival that is due at the instant when its lease ends, which is when the next owner's share may
+ * begin. So it is told of an end that is earlier by more than the rounding of its clock.
+ */
+const LEASE_MARGIN_MS = 0.01;
+
 export class Assignments {
   readonly handovers: Handovers;
   readonly #out: Outbox;
@@ -137,7 +143,7 @@ export class Assignments {
     const { agreement, hasRequestedJoin } = this.#membership;
     const knowsTime = hasRequestedJoin && !time.isCatchingUp(time.localMs(nowMs));
     const until = knowsTime
-      ? Math.max(agreement.leaseUntilMs(nowMs), this.#leaving.drainsUntilMs(nowMs))
+      ? Math.max(agreement.leaseUntilMs(nowMs) - LEASE_MARGIN_MS, this.#leaving.drainsUntilMs(nowMs))
       : Number.NEGATIVE_INFINITY;
     // After a stall, a change of the rate may wait in frames that are still unread. Recent heartbeats come behind it.
     const hasStalled = nowMs > this.#checkedMs + LEASE_RENEWAL_MS;
