@@ -27,6 +27,8 @@ function commandsOf({ language, text }) {
 /** Leaves out what differs between runs: ids, measured numbers, padding, and the late arrivals of a busy machine. */
 function shapeOf(line) {
   if (line.startsWith("exit code")) return line;
+  // On a busy machine the verdict names a shortage of CPU beside the lost agent, or in its place.
+  if (/^INCOMPLETE: .*% of the load was not sent/.test(line)) return "INCOMPLETE: load was not sent";
   return line
     .replace(/12D3\w+|shop-\w+-\w+/g, "ID")
     .replace(/ \(\d+ made up\)/, "")
