@@ -151,13 +151,16 @@ export class Testbed {
       const run = await this.cluster.until("the run begins", async () => this.target.runs()[0]);
       await this.untilCarriedBy(run, agents);
       await this.untilCarriedBy(run, await change());
-      // A pod that starts can stall the others on these few cores, and a stop would drop what they are still making up.
-      if (!mayLose)
-        await this.cluster.until("no arrival is missing", async () => !missedIn(this.target.hits(run)).length);
+      if (!mayLose) await this.untilMadeUp(run);
     })();
     await Promise.race([changed, endedEarly]);
     await this.type("loadswarm stop --all --to k8s://loadswarm");
     return ended;
+  }
+
+  /** A pod that starts can stall the agents on these few cores, and a stop would drop what they are still making up. */
+  async untilMadeUp(run: string): Promise<void> {
+    await this.cluster.until("no arrival is missing", async () => missedIn(this.target.hits(run)).length === 0);
   }
 
   /** Waits until Prometheus counts as many requests of the run as the target does. */

@@ -155,17 +155,19 @@ export function jobs(): void {
     const kill = "kill -9 $(grep -l bin/loadswar[m] /proc/[0-9]*/cmdline | cut -d/ -f3)";
     // The shell ends with the container, so its exit code says nothing.
     await bed.cluster.attempt(`kubectl -n loadswarm exec job/killed -- sh -c '${kill}'`);
-    await startJob(`${TARGET}/cron --name cron --rate 10 -d 1s --schedule '@every 10s'`);
-    await kubectl(`patch cronjob cron -p '{"spec":{"successfulJobsHistoryLimit":100}}'`);
     await bed.cluster.until("the second pod follows the run", async () => {
       const { stdout } = await bed.cluster.attempt("kubectl -n loadswarm logs -l job-name=killed --tail=-1");
       return stdout.includes(`run ${run} of this plan is already running`);
     });
+    await bed.untilCarriedBy(run, await bed.agents(3));
+    await bed.untilMadeUp(run);
     await kubectl("delete job killed --cascade=foreground");
     const ended = await bed.follow(`loadswarm watch ${run} --to k8s://loadswarm`);
     assert.deepEqual([bed.target.runs(), ended.summary.state], [[run], "stopped"]);
     assertExact(ended);
 
+    await startJob(`${TARGET}/cron --name cron --rate 10 -d 1s --schedule '@every 10s'`);
+    await kubectl(`patch cronjob cron -p '{"spec":{"successfulJobsHistoryLimit":100}}'`);
     const cronJobs = async () =>
       (await bed.cluster.list("jobs -n loadswarm")).filter(({ metadata }) => metadata.ownerReferences);
     await bed.cluster.until("the CronJob has two Jobs", async () => (await cronJobs()).length >= 2);
