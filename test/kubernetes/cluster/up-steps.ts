@@ -163,7 +163,8 @@ export function jobs(): void {
     await bed.untilMadeUp(run);
     await kubectl("delete job killed --cascade=foreground");
     const ended = await bed.follow(`loadswarm watch ${run} --to k8s://loadswarm`);
-    assert.deepEqual([bed.target.runs(), ended.summary.state], [[run], "stopped"]);
+    // The plan has no end, so only a stop finishes it.
+    assert.deepEqual([bed.target.runs(), ended.summary.state], [[run], "finished"]);
     assertExact(ended);
 
     await startJob(`${TARGET}/cron --name cron --rate 10 -d 1s --schedule '@every 10s'`);
