@@ -48,7 +48,13 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     process.env.SECRET_OF_AGENT = "1";
     const locust = trouble(target, "Straying", { env: { OTHER: other.url }, quitting: true });
     const { summary, log } = await runOnAgent(locust, { config: { allowTargets: ["127.0.0.1"] } });
-    assert.match(target.to("/variables")[0].query.names, /^HOME,LANG,OTHER,PATH(,PYTHONUSERBASE)?$/);
+    // The variables for proxies and certificates are passed on if the machine has them.
+    const isOfNetwork = (name) => /_PROXY$|_CA_BUNDLE$|^SSL_CERT_/i.test(name);
+    const names = target
+      .to("/variables")[0]
+      .query.names.split(",")
+      .filter((name) => !isOfNetwork(name));
+    assert.match(names.join(), /^HOME,LANG,OTHER,PATH(,PYTHONUSERBASE)?$/);
     assert.deepEqual(other.requests, []);
     assert.equal(summary.failures[0].kind, "blocked");
     assert.equal(summary.refusals[0].target, "127.0.0.2");
