@@ -39,7 +39,8 @@ export function firstRuns(): void {
   });
 
   step("changes no object when up runs again without its flags", async () => {
-    const versions = () => kubectl("get pods,secrets,configmaps,services -o jsonpath={..resourceVersion}");
+    const columns = "KIND:.kind,NAME:.metadata.name,VERSION:.metadata.resourceVersion";
+    const versions = () => kubectl(`get pods,secrets,configmaps,services -o custom-columns=${columns}`);
     const before = await versions();
     await bed.cluster.run("loadswarm up k8s://loadswarm");
     assert.equal(await versions(), before);
