@@ -150,6 +150,18 @@ export interface LocustResults {
   hasUnhandled?: boolean;
 }
 
+/** The results of the agents of one zone. */
+export interface ZoneSummary {
+  agents: number;
+  /** This is the zone's planned fraction of the load, from 0 to 1. It is present if the plan has weights. */
+  share?: number;
+  requests: { total: number; failed: number };
+  /** This has `http_req_duration` and the other built-in trends of requests, if they have samples. */
+  metrics: Record<string, Metric>;
+  /** This is present if the zone has a weight and lost all its agents. */
+  withoutAgents?: true;
+}
+
 export interface Summary {
   schema: "loadswarm.summary/1";
   run: string;
@@ -246,6 +258,8 @@ export interface Summary {
     string,
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
   >;
+  /** This is present if the agents have more than one zone. Those without a zone have the key "". */
+  zones?: Record<string, ZoneSummary>;
   checks: Record<string, { passes: number; fails: number }>;
   /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
   checksByGroup?: { group: string; name: string; passes: number; fails: number }[];
