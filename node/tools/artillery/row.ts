@@ -17,7 +17,7 @@ export const artillery: Tool = {
   hasCode: true,
   isScript: true,
   hasDocument: ({ script }) => (script as { bundle?: unknown } | null | undefined)?.bundle === ARTILLERY_BUNDLE,
-  format: () => require("./plan/format.ts").format,
+  format: () => require("../../plan/document/script-format.ts").format,
   sources: () => require("./loader/sources.ts").sources,
   runtime: () => require("./runtime/runtime.ts").runtime,
   summary: () => require("./summary.ts").artilleryOf,

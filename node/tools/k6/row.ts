@@ -13,7 +13,7 @@ export const k6: Tool = {
   isScript: true,
   hasDocument: ({ script }) => typeof script === "object" && script !== null && !Array.isArray(script),
   hasFile: (name) => isScriptFile(name.replace(/\.tar$/i, ".js")),
-  format: () => require("./plan/format.ts").format,
+  format: () => ({ ...require("../../plan/document/script-format.ts").format, tagsTrafficByIteration: true }),
   sources: () => require("./loader/sources.ts").sources,
   runtime: () => require("./runtime/runtime.ts").runtime,
   hooks: () => require("./command/hooks.ts").hooks,

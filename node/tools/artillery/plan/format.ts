@@ -1,6 +1,0 @@
-// The format of the plan that a command makes from an Artillery file with a processor.
-
-import { SCRIPT_PLAN } from "../../../plan/document/schema.ts";
-import type { Format } from "../../../plan/format.ts";
-
-export const format: Format = { schema: SCRIPT_PLAN, target: "none", isGenerated: true };
