@@ -85,7 +85,8 @@ function scaleArrivals(
     return;
   }
   scenario["startRate"] = curve.startPerSecond * rateFactor;
-  scenario["stages"] = curve.stages.map((stage) => ({
+  scenario["stages"] = curve.stages.map((stage, i) => ({
+    ...(scenario["stages"] as Written[])[i],
     duration: stretched(stage.durationMs, timeFactor),
     target: stage.targetPerSecond * rateFactor,
   }));
@@ -117,7 +118,7 @@ function holdForever(document: Document, { scenarios }: Plan): void {
         : (executor as RampingVusExecutor).stages.map((stage) => stage.target);
     const peak = targets.indexOf(Math.max(...targets));
     const ramp = stages.slice(0, peak + 1).filter((stage) => stage["duration"] !== FOREVER);
-    written["stages"] = [...ramp, { duration: FOREVER, target: stages[peak]!["target"] }];
+    written["stages"] = [...ramp, { ...stages[peak], duration: FOREVER }];
   }
 }
 

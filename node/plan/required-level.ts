@@ -17,6 +17,11 @@ export interface Feature {
 const FEATURES: readonly Feature[] = [
   { name: "the proxy variables or proxies", level: 3, isUsedBy: ({ proxies }) => proxies !== undefined },
   { name: "tls.pfx or tls.passphrase", level: 3, isUsedBy: ({ tls }) => (tls?.pfx ?? tls?.passphrase) !== undefined },
+  {
+    name: "a stage with maxVUs or Poisson arrivals",
+    level: 3,
+    isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "stageVUs" in executor || "poisson" in executor),
+  },
   { name: "a master of Locust", level: 3, isUsedBy: ({ locust }) => locust?.master !== undefined },
   { name: "Locust's --otel", level: 3, isUsedBy: ({ locust }) => locust?.options["otel"] === true },
 ];

@@ -174,6 +174,10 @@ export interface ArrivalRateExecutor {
   readonly connections?: number;
   /** An arrival that is later than this is made up gradually. The field is absent unless the plan sets it. */
   readonly lateLimitMs?: number;
+  /** If any stage has a `maxVUs`, this has the limit of every stage and its end since the start of the scenario. */
+  readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];
+  /** The arrivals with these numbers come at random intervals. The bounds may be fractional. */
+  readonly poisson?: readonly (readonly [from: number, to: number])[];
 }
 
 /** A piecewise linear rate, in iterations per second across the whole swarm. */

@@ -44,7 +44,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #late: LateBacklog;
   /** These late arrivals have left the backlog for another owner in the current turn. */
   readonly #released: number[] = [];
-  /** The swarm time at which the stripe changes, after which `#slots` and `#vus` must be updated. */
+  /** The swarm time at which the stripe or the stage changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   /** True if the backlog may have arrivals whose connections belong to another worker. */
   #mayHaveMoved = false;
@@ -266,17 +266,22 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   /**
-   * Updates the VU limit for the current stripe. This worker owns the VUs 0 <= v < maxVUs whose position lies in its
+   * Updates the VU limit for the stripe and stage. This worker owns the VUs 0 <= v < maxVUs whose position lies in its
    * stripe, and always at least one, because no other worker can take its arrivals. With `connections` no limit is
    * needed: each connection runs its own arrivals one at a time.
    */
   #followStripe(): void {
-    const { executor, inFlight } = this.#options;
+    const { executor, inFlight, span } = this.#options;
     const stripe = stripeAt(this.#segments, this.#nowMs);
-    const isUnbounded = executor.maxVUs === null || this.#vus instanceof VuRoundRobin;
-    this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, executor.maxVUs!));
+    const stage = executor.stageVUs?.find(({ untilMs }) => this.#nowMs < span.startMs + untilMs);
+    const maxVUs = Math.min(executor.maxVUs ?? Infinity, (stage ?? executor.stageVUs?.at(-1))?.maxVUs ?? Infinity);
+    const isUnbounded = maxVUs === Infinity || this.#vus instanceof VuRoundRobin;
+    this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
     this.#vus.follow(stripe, () => inFlight.vus());
     this.#mayHaveMoved = true;
-    this.#stripeUntilMs = nextChangeMs(this.#segments, this.#nowMs);
+    this.#stripeUntilMs = Math.min(
+      nextChangeMs(this.#segments, this.#nowMs),
+      span.startMs + (stage?.untilMs ?? Infinity),
+    );
   }
 }

@@ -27,10 +27,11 @@ export class VuBacklog {
   /** Each connection has its own queue. Without `connections`, any VU will do, so there is only one. */
   readonly #queues = new Map<number, Arrival[]>();
 
-  constructor({ connections, maxVUs }: ArrivalRateExecutor, host: BacklogHost) {
+  constructor({ connections, maxVUs, stageVUs = [] }: ArrivalRateExecutor, host: BacklogHost) {
     this.#host = host;
     this.#connections = connections;
-    this.#lateMs = new Float32Array(connections ?? Math.min(maxVUs || 1, MAX_IN_FLIGHT_PER_WORKER));
+    const most = maxVUs ?? Math.max(0, ...stageVUs.map((stage) => stage.maxVUs ?? 0));
+    this.#lateMs = new Float32Array(connections ?? Math.min(most || 1, MAX_IN_FLIGHT_PER_WORKER));
   }
 
   get isEmpty(): boolean {

@@ -110,13 +110,21 @@ function orForever(finite: (description: string) => Schema, description: string)
   return choice(description, [time, forever], (input) => (input === FOREVER ? forever : time));
 }
 
-function stages(description: string, target: Schema): Schema {
+const ARRIVAL_STAGE = {
+  maxVUs: optional(integer("During this stage, no iteration starts while this many are in flight.", 1, LIMITS.vus)),
+  arrivals: optional(
+    oneOf(["uniform", "poisson"], "With `poisson`, the same number arrive at random intervals. Default: `uniform`."),
+  ),
+};
+
+function stages(description: string, target: Schema, more: Entries = {}): Schema {
   const stage = struct("One stage of a ramp.", {
     duration: orForever(
       duration,
       "The length of the stage. `0s` jumps straight to the target, and `forever` holds it until the run is stopped.",
     ),
     target,
+    ...more,
   });
   return list(description, stage, 1, LIMITS.stages);
 }
@@ -159,6 +167,7 @@ function arrivalExecutors(common: Entries): Entries {
       stages: stages(
         "The stages in order. Each ramps linearly to its target rate.",
         rate("The rate of the whole swarm at the end of the stage."),
+        ARRIVAL_STAGE,
       ),
       ...ARRIVAL_VUS,
       ...common,

@@ -5,11 +5,13 @@ import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { FOREVER_MS, isForever } from "../syntax/forever.ts";
 import { type Read, bad, good, shown, valid } from "../syntax/read-result.ts";
 import { formatDuration, ms, readPerSecond, readRate } from "../syntax/units.ts";
-import type { Executor } from "../types.ts";
+import type { ArrivalRateExecutor, Executor, RateCurveSpec } from "../types.ts";
 
 interface StageOptions {
   readonly duration: unknown;
   readonly target: unknown;
+  readonly maxVUs?: number;
+  readonly arrivals?: "uniform" | "poisson";
 }
 
 /** A scenario as the user wrote it, after schema validation. Which options are present depends on `executor`. */
@@ -47,14 +49,18 @@ function executorOf(options: ScenarioOptions, report: Report): Executor {
   const kind = options.executor;
   switch (kind) {
     case "constant-arrival-rate":
-    case "ramping-arrival-rate":
+    case "ramping-arrival-rate": {
       checkVUs(options, report);
+      const spec = curve(options, report);
       return {
         kind,
-        curve: curve(options, report),
+        curve: spec,
+        ...stageVUsOf(options, report),
+        ...poissonOf(options, spec),
         ...vusOf(options, report),
         ...(options.lateLimit !== undefined && { lateLimitMs: ms(options.lateLimit, 0) }),
       };
+    }
     case "constant-vus":
       return { kind, vus: options.vus!, durationMs: ms(options.duration, 0) };
     case "ramping-vus":
@@ -89,6 +95,30 @@ function vusOf(
   if (maxVUs !== undefined)
     report(["maxVUs"], "cannot be combined with connections, which already sets the number of VUs; remove one of them");
   return { maxVUs: connections, connections };
+}
+
+function stageVUsOf(
+  { stages = [], connections }: ScenarioOptions,
+  report: Report,
+): Pick<ArrivalRateExecutor, "stageVUs"> {
+  const first = stages.findIndex(({ maxVUs }) => maxVUs !== undefined);
+  if (first < 0) return {};
+  if (connections !== undefined) report(["stages", first, "maxVUs"], "cannot be combined with connections");
+  let untilMs = 0;
+  return { stageVUs: stages.map(({ duration, maxVUs = null }) => ({ untilMs: (untilMs += ms(duration, 0)), maxVUs })) };
+}
+
+function poissonOf({ stages = [] }: ScenarioOptions, spec: RateCurveSpec): Pick<ArrivalRateExecutor, "poisson"> {
+  const poisson: [number, number][] = [];
+  let [due, rate] = [0, spec.startPerSecond];
+  for (const [i, { durationMs, targetPerSecond }] of spec.stages.entries()) {
+    const within = ((rate + targetPerSecond) / 2) * (durationMs / 1000);
+    if (stages[i]?.arrivals === "poisson") poisson.push([due, due + within]);
+    [due, rate] = [due + within, targetPerSecond];
+  }
+  // A run that is scaled up has more arrivals than its stages.
+  if (stages.at(-1)?.arrivals === "poisson") poisson.push([due, Number.MAX_SAFE_INTEGER]);
+  return poisson.length === 0 ? {} : { poisson };
 }
 
 function curve(

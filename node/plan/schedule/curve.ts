@@ -1,6 +1,7 @@
 // Computes a plan's rate curve in closed form: how many arrivals are due by time t, and when arrival k is due.
 
 import type { ArrivalRateExecutor, RateCurveSpec } from "../types.ts";
+import { PoissonPositions } from "./poisson.ts";
 
 /** An arrival count that exceeds a whole number by less than this is treated as a floating-point rounding error. */
 const ROUNDING = 1e-6;
@@ -26,8 +27,9 @@ export class RateCurve {
   /** The total number of arrivals, which are numbered 0 <= k < total. */
   readonly total: number;
   readonly #legs: readonly Leg[];
+  readonly #random: PoissonPositions | null;
 
-  constructor(spec: RateCurveSpec) {
+  constructor(spec: RateCurveSpec, poisson?: ArrivalRateExecutor["poisson"]) {
     const legs: Leg[] = [];
     let fromS = 0;
     let before = 0;
@@ -47,6 +49,11 @@ export class RateCurve {
     this.durationMs = fromS * 1000;
     // Arrival k is due when the integral reaches k, so arrival 0 is due immediately. `Math.max` turns -0 into 0.
     this.total = Math.max(0, Math.ceil(before - ROUNDING));
+    this.#random = poisson === undefined ? null : new PoissonPositions(poisson);
+    if (this.#random === null) return;
+    // A scaled curve ends in the middle of a block of random arrivals.
+    while (this.total > 0 && this.#random.of(this.total - 1) >= before) this.total--;
+    while (this.#random.of(this.total) < before - ROUNDING) this.total++;
   }
 
   /** Returns the rate per second at `elapsedMs`, or 0 outside the curve. */
@@ -76,8 +83,9 @@ export class RateCurve {
   /** Returns when arrival `k` is due, in milliseconds since the start, or Infinity if k >= total. */
   timeOfMs(k: number): number {
     if (k >= this.total) return Number.POSITIVE_INFINITY;
-    const leg = this.#legs[this.#legOf(k)]!;
-    const into = k - leg.before;
+    const position = this.#random === null ? k : this.#random.of(k);
+    const leg = this.#legs[this.#legOf(position)]!;
+    const into = position - leg.before;
     if (into <= 0) return leg.fromS * 1000;
     const root = Math.sqrt(Math.max(0, leg.startPerSecond * leg.startPerSecond + 2 * leg.slope * into));
     const seconds = (2 * into) / (leg.startPerSecond + root);
@@ -121,7 +129,7 @@ const curves = new WeakMap<ArrivalRateExecutor, RateCurve>();
 export function curveOf(executor: ArrivalRateExecutor): RateCurve {
   const known = curves.get(executor);
   if (known !== undefined) return known;
-  const curve = new RateCurve(executor.curve);
+  const curve = new RateCurve(executor.curve, executor.poisson);
   curves.set(executor, curve);
   return curve;
 }

@@ -21,6 +21,7 @@ interface Phase {
   readonly to: Amount;
   readonly count: number | null;
   readonly maxVUs: Amount | null;
+  readonly isPoisson?: boolean;
 }
 
 const KEYS = ["name", "duration", "pause", "arrivalRate", "arrivalCount", "rampTo", "maxVusers", "mode"];
@@ -37,12 +38,11 @@ export function loadOf(config: Values, env: Environment, configAt: Place): Load 
     sum + ((+from + +to) / 2) * (+durationMs / 1000);
   const users = isKnown ? Math.round(phases.reduce(total, 0) * 1e6) / 1e6 : null;
   if (users === 0 && !at.notes.some(({ isRefusal }) => isRefusal)) at.refuse("must start at least one user");
-  return { executor: at.gives({ ...executorOf(phases), ...limitOf(phases, at) }), users };
+  return { executor: at.gives(executorOf(phases)), users };
 }
 
 function phaseOf(phase: Values, at: Place): Phase {
   at.noteOthers(phase, KEYS);
-  if (phase["mode"] === "poisson") at.note("has users that arrive at even intervals in the plan, not at random ones");
   const read = (key: string, parse: (value: unknown) => number | null, wanted: string): Amount => {
     const value = parse(phase[key]);
     if (value !== null && value >= 0) return value;
@@ -57,33 +57,34 @@ function phaseOf(phase: Values, at: Place): Phase {
   if (isPause) return { durationMs, from: 0, to: 0, count: null, maxVUs: null };
   const [count, rate, rampTo, maxVUs] = ["arrivalCount", "arrivalRate", "rampTo", "maxVusers"].map(amount);
   if (count === null && rate === null) at.refuse("needs arrivalRate, arrivalCount or pause");
-  if (count === null) return { durationMs, from: rate ?? 0, to: rampTo ?? rate ?? 0, count, maxVUs: maxVUs ?? null };
+  // Artillery reads the mode only for a constant arrivalRate.
+  const isPoisson = phase["mode"] === "poisson" && rampTo === null;
+  if (count === null)
+    return { durationMs, from: rate ?? 0, to: rampTo ?? rate ?? 0, count, maxVUs: maxVUs ?? null, isPoisson };
   const even = durationMs === 0 ? 0 : (Number(count) * 1000) / Number(durationMs);
   return { durationMs, from: even, to: even, count: Number(count), maxVUs: maxVUs ?? null };
 }
 
 function executorOf(phases: readonly Phase[]): Values {
   const text = (ms: Amount): string => (typeof ms === "number" ? durationText(ms) : `${ms}s`);
+  const limits = new Set(phases.filter(({ from, to }) => from !== 0 || to !== 0).map(({ maxVUs }) => maxVUs));
+  const shared = limits.size === 1 && !limits.has(null) ? { maxVUs: [...limits][0] } : {};
   const [only] = phases;
-  if (phases.length === 1 && only!.from === only!.to) {
+  if (phases.length === 1 && only!.from === only!.to && !only!.isPoisson) {
     const duration = text(only!.durationMs);
     const isWhole = only!.count === null || Number.isInteger(only!.from);
     const rate = isWhole ? { rate: only!.from } : { rate: only!.count, timeUnit: duration };
-    return { executor: "constant-arrival-rate", ...rate, duration };
+    return { executor: "constant-arrival-rate", ...rate, duration, ...shared };
   }
   // A stage of no length jumps to the rate at which a phase begins.
-  const stages = phases.flatMap(({ durationMs, from, to }, i) => [
+  const stages = phases.flatMap(({ durationMs, from, to, maxVUs, isPoisson }, i) => [
     ...(i === 0 || phases[i - 1]!.to === from ? [] : [{ duration: "0s", target: from }]),
-    { duration: text(durationMs), target: to },
+    {
+      duration: text(durationMs),
+      target: to,
+      ...(limits.size > 1 && maxVUs ? { maxVUs } : {}),
+      ...(isPoisson && { arrivals: "poisson" }),
+    },
   ]);
-  return { executor: "ramping-arrival-rate", startRate: only?.from ?? 0, stages };
-}
-
-function limitOf(phases: readonly Phase[], at: Place): Values {
-  const limits = phases.filter(({ from, to }) => from !== 0 || to !== 0).map(({ maxVUs }) => maxVUs);
-  if (limits.every((limit) => limit === null)) return {};
-  if (new Set(limits).size === 1) return { maxVUs: limits[0] };
-  const highest = limits.every((limit) => typeof limit === "number") ? Math.max(...limits) : null;
-  at.note(`maxVusers cannot differ between phases, so ${highest === null ? "none" : "the highest"} applies`);
-  return highest === null ? {} : { maxVUs: highest };
+  return { executor: "ramping-arrival-rate", startRate: only?.from ?? 0, stages, ...shared };
 }

@@ -63,7 +63,6 @@ describe("what cannot keep its meaning is refused with its line", () => {
 
 describe("what differs is noted with its line", () => {
   for (const [parts, expected] of [
-    [{ config: "phases: [{ duration: 9, arrivalRate: 1, mode: poisson }]" }, /:3:12 .*even intervals/],
     [{ config: "environments: { load: {} }" }, /:3:3 .*--environment: load/],
     [{ config: "plugins: { ensure: { thresholds: [{ apdex: 1 }] } }" }, /:3:\d+ .*is not checked.*apdex/],
     [{ config: "plugins: { ensure: { conditions: [{ expression: a < 1 or b < 1 }] } }" }, /:3:\d+ .*is not checked/],
@@ -91,6 +90,13 @@ describe("the plan", () => {
     const { startRate, stages, maxVUs } = (await convert({ config: `phases: ${phases}` })).scenario;
     const pairs = stages.map(({ duration, target }) => `${duration} ${target}`);
     assert.deepEqual([startRate, pairs, maxVUs], [1, ["2m 3", "0s 0", "2s 0"], 9]);
+  });
+
+  it("gives each stage the mode and the maxVusers of its phase", async () => {
+    const phases = "[{ duration: 2, arrivalRate: 3, mode: poisson }, { duration: 1, arrivalRate: 3, maxVusers: 2 }]";
+    const { plan } = await loadSource(fileWith({ config: `phases: ${phases}` }), { duration: 6000 }, new FakeIo());
+    const { poisson, stageVUs, maxVUs } = plan.scenarios[0].executor;
+    assert.deepEqual([poisson, stageVUs.flatMap(Object.values), maxVUs], [[[0, 12]], [4000, null, 6000, 2], null]);
   });
 
   it("waits as long as its last user can take", async () => {
