@@ -5,6 +5,7 @@ import { dashboardOf, type Row, runVariable } from "./frame.ts";
 import { heat, latest, line, number, rows, stacked, W, plannedRate } from "./panels.ts";
 import { FAILURES, VERDICT } from "./run-failures.ts";
 import { F, FAILED, total } from "./run-queries.ts";
+import { BY_ZONE } from "./run-zones.ts";
 
 const duration = (more = "") => `rate(loadswarm_request_duration_seconds{${F}${more}}${W})`;
 const buckets = (more = "") => `rate(loadswarm_request_duration_seconds_bucket{${F}${more}}${W})`;
@@ -352,5 +353,5 @@ export const runOverview = () =>
     description: "One run: the planned load, the load that was sent, and how the target responded.",
     from: "now-15m",
     variables: [runVariable("run_id", "Run"), ...customVariables()],
-    rows: [SUMMARY, VERDICT, LOAD, VUS_AND_TARGET, FAILURES, LATENCY, BY_REQUEST, CUSTOM_METRICS],
+    rows: [SUMMARY, VERDICT, LOAD, VUS_AND_TARGET, FAILURES, LATENCY, BY_REQUEST, CUSTOM_METRICS, BY_ZONE],
   });

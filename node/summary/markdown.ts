@@ -11,6 +11,7 @@ import { byGravity, select, selectChecks, selectFailures, type Selection, select
 import { subjectOf } from "./subject.ts";
 import { verdictOf } from "./verdict.ts";
 import { warningsOf } from "./warnings.ts";
+import { selectZones, zoneColumns } from "./zones.ts";
 
 /** These bounds keep a report below the 1 MiB that GitHub accepts for a step, even if every character is escaped. */
 const MAX_ROWS = 30;
@@ -31,6 +32,7 @@ export function markdown(summary: Summary): string {
     ...facts(summary),
     ...warnings(summary),
     ...thresholds(summary),
+    ...zones(summary),
     ...failures(summary),
     ...requests(summary),
     ...checks(summary),
@@ -123,6 +125,15 @@ function failures(summary: Summary): string[] {
 }
 
 const STATISTICS = ["med", "p(95)", "p(99)", "max"] as const;
+
+function zones(summary: Summary): string[] {
+  const columns = zoneColumns(summary, STATISTICS);
+  return section("Zones", ["zone", ...columns.map(({ title }) => title)], 1, selectZones(summary, MAX_ROWS), (zone) => {
+    const [problem] = zone.problems;
+    const mark = problem === undefined ? "" : SIGNS[problem.tone] + (zone.withoutAgents ? problem.text : "");
+    return [`${code(zone.label)} ${mark}`.trimEnd(), ...columns.map(({ text }) => text(zone))];
+  });
+}
 
 function requests(summary: Summary): string[] {
   const columns = ["name", "count", "rate", "failed", ...STATISTICS];

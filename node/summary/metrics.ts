@@ -14,7 +14,7 @@ function metricOf({ metrics }: Pick<Summary, "metrics">, name: string): Metric |
 }
 
 /** Returns the trend with this name, or null if the summary has none. */
-export function trendOf(summary: Summary, name: string): Trend | null {
+export function trendOf(summary: Pick<Summary, "metrics">, name: string): Trend | null {
   const metric = metricOf(summary, name);
   return metric !== undefined && isTrend(metric) ? metric : null;
 }

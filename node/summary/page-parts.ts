@@ -20,6 +20,7 @@ table{border-collapse:collapse;width:100%}
 td,th{text-align:right;padding:.25rem 0 .25rem .9rem;border-bottom:1px solid var(--line);font-variant-numeric:tabular-nums}
 th{color:var(--faint);font-weight:400;font-size:.85rem}td:first-child,th:first-child{text-align:left;padding-left:0}
 td:first-child,h1,p{overflow-wrap:anywhere}td:first-child{min-width:12rem}td p{margin:0}code{color:var(--faint);white-space:pre-wrap}
+.with-bar{white-space:nowrap}.bar{display:inline-block;width:7rem;margin-left:.5rem}.bar span{display:block;border-top:.7rem solid;opacity:.7}
 figure{margin:1.6rem 0 0;overflow-x:auto}figure>svg{min-width:40rem}figcaption span{color:var(--faint);margin-left:1rem;white-space:nowrap}figcaption svg{width:20px;height:8px;vertical-align:middle}
 svg{width:100%;font:11px system-ui,sans-serif;fill:var(--faint)}.value{text-anchor:end}.time{text-anchor:middle}
 path{fill:none;stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}.grid{stroke:var(--line);stroke-width:1}

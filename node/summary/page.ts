@@ -35,6 +35,7 @@ import {
 import { subjectOf } from "./subject.ts";
 import { otherWarnings, verdictOf } from "./verdict.ts";
 import { warningText } from "./warnings.ts";
+import { selectZones, zoneColumns } from "./zones.ts";
 
 /** A table shows this many rows. An agent renders the page on the thread that also renews its lease. */
 const MAX_ROWS = 100;
@@ -51,6 +52,7 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
   const title = html`${summary.plan} <span class="outcome ${tone}">${text}</span>`;
   const sections = [
     head(summary, title),
+    zones(summary, limit),
     thresholds(summary),
     charts(summary),
     failures(summary, limit),
@@ -213,6 +215,7 @@ function observedCharts(series: readonly SeriesPoint[], axis: Axis): Markup[] {
 }
 
 const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99.9)"] as const;
+const PHASES = ["blocked", "connecting", "tls_handshaking", "sending", "waiting", "receiving"];
 
 /** Returns the table of the selected entries, and says how many were left out. */
 function tableOf<T>(
@@ -224,6 +227,34 @@ function tableOf<T>(
 ): Markup[] {
   const note = leftOut === 0 ? [] : [html`<p class="run">${leftOutText(leftOut, noun)}</p>`];
   return [...table(title, columns, shown.map(rowOf)), ...note];
+}
+
+/** Bars compare the zones' p(95). The second table shows in which phase of its requests a zone loses the time. */
+function zones(summary: Summary, limit: number): Markup[] {
+  const columns = zoneColumns(summary, ["med", "p(99)", "p(95)"]);
+  const selection = selectZones(summary, limit);
+  const overview = tableOf("Zones", "zone", ["zone", ...columns.map(({ title }) => title)], selection, (zone) => {
+    const tone = zone.problems[0]?.tone ?? "";
+    const notes = zone.problems.map(
+      ({ tone, text }) => html`<p class="${tone}">${tone === "bad" ? "✗" : "!"} ${text}</p>`,
+    );
+    const figures = columns.map(({ text }) => text(zone));
+    const bar = html`<span class="bar"><span style="width:${Math.round(100 * zone.relativeP95)}%"></span></span>`;
+    return [
+      html`${zone.label}${notes}`,
+      ...figures.slice(0, -1),
+      html`<span class="with-bar ${tone}">${figures.at(-1)!}${bar}</span>`,
+    ];
+  });
+  const phases = PHASES.filter((phase) => selection.shown.some((zone) => trendOf(zone, `http_req_${phase}`)?.max));
+  const rows = selection.shown.map((zone) => [
+    zone.label,
+    ...phases.map((phase) => trendOf(zone, `http_req_${phase}`)).map((trend) => (trend ? duration(trend.avg) : "-")),
+  ]);
+  return [
+    ...overview,
+    ...table("Mean time of each phase, by zone", ["zone", ...phases], phases.length === 0 ? [] : rows),
+  ];
 }
 
 function failures(summary: Summary, limit: number): Markup[] {

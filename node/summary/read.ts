@@ -34,6 +34,17 @@ const metric = v.variant("type", [
   v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number(), noData: flag }),
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);
+const zone = v.object({
+  agents: amount,
+  share: v.exactOptional(amount),
+  requests: v.object({ total: amount, failed: amount }),
+  metrics: v.record(v.string(), metric),
+  withoutAgents: flag,
+});
+/** A record of valibot skips keys such as `constructor`, and a zone may have any name. */
+const zones = v.custom<NonNullable<Summary["zones"]>>(
+  (value) => typeof value === "object" && value !== null && Object.values(value).every((each) => v.is(zone, each)),
+);
 const failure = v.object({
   name: v.string(),
   status: amount,
@@ -156,6 +167,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       waiting: trend,
     }),
   ),
+  zones: v.exactOptional(zones),
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
   checksByGroup: v.exactOptional(
     v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount })),

@@ -1,4 +1,4 @@
-// Renders the parts of the text summary that grow with the plan: thresholds, steps, checks, failures and failed captures.
+// Renders the parts of the text summary that grow with the plan: thresholds, steps, zones, checks, failures and captures.
 
 import { printable } from "../common/printable.ts";
 import type { Failure, Summary } from "../core/summary-type.ts";
@@ -18,6 +18,7 @@ import {
   selectSteps,
 } from "./selection.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
+import { selectZones, zoneColumns } from "./zones.ts";
 
 const STEP_STATISTICS = ["avg", "med", "p(95)", "p(99)", "max"] as const;
 const COMPACT_STEP_STATISTICS = ["med", "p(95)", "max"] as const;
@@ -56,18 +57,39 @@ export function stepLines(summary: Summary, style: Style): string[] {
     step.failed === 0 ? "-" : style.bad(failureShare(step.failed, step.requests)),
     ...statistics.map((name) => (step.duration.count === 0 ? "-" : duration(step.duration[name]))),
   ]);
+  const names = selection.shown.map(([name]) => style.name(name));
+  return [...tableLines("STEPS", head, names, rows, style), ...leftOutLines(selection, "step", style)];
+}
+
+/** Returns a table with a row for each zone. The summary is the untrusted one, in which thresholds match the names. */
+export function zoneLines(untrusted: Summary, style: Style): string[] {
+  const selection = selectZones(untrusted, style.limit);
+  if (selection.shown.length === 0) return [];
+  const columns = zoneColumns(untrusted, COMPACT_STEP_STATISTICS);
+  const names = selection.shown.map(({ label, problems: [problem], withoutAgents }) => {
+    const name = style.name(printable(label));
+    if (problem === undefined) return name;
+    return style[problem.tone](
+      `${name} ${problem.tone === "bad" ? "✗" : "!"}${withoutAgents ? ` ${problem.text}` : ""}`,
+    );
+  });
+  const rows = selection.shown.map((row) => columns.map(({ text }) => text(row)));
+  const head = columns.map(({ title }) => title);
+  return [...tableLines("ZONES", head, names, rows, style), ...leftOutLines(selection, "zone", style)];
+}
+
+/** A name that leaves no room for its figures gets a line of its own. */
+function tableLines(heading: string, head: string[], names: string[], rows: string[][], style: Style): string[] {
   const widths = head.map((title, i) => rows.reduce((most, row) => Math.max(most, widthOf(row[i]!)), title.length));
   const figures = (row: readonly string[]): string =>
     row.map((cell, i) => " ".repeat(2 + widths[i]! - widthOf(cell)) + cell).join("");
-  const names = selection.shown.map(([name]) => style.name(name));
-  const widest = names.reduce((most, name) => Math.max(most, widthOf(name)), "STEPS".length);
+  const widest = names.reduce((most, name) => Math.max(most, widthOf(name)), heading.length);
   const room = Math.min(widest, style.columns - 4 - widthOf(figures(head)));
   const rowLines = (name: string, row: string): string[] =>
     widthOf(name) <= room ? [`    ${padded(name, room)}${row}`] : [`    ${name}`, `    ${padded("", room)}${row}`];
   return [
-    ...rowLines(style.strong("STEPS"), style.faint(figures(head))),
+    ...rowLines(style.strong(heading), style.faint(figures(head))),
     ...names.flatMap((name, i) => rowLines(name, figures(rows[i]!))),
-    ...leftOutLines(selection, "step", style),
   ];
 }
 

@@ -13,7 +13,7 @@ import { stateText } from "./outcome.ts";
 import { select } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
-import { captureLines, checkLines, failureLines, markedThresholds, stepLines } from "./text-lists.ts";
+import { captureLines, checkLines, failureLines, markedThresholds, stepLines, zoneLines } from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
 import { crossedReasons, verdictOf } from "./verdict.ts";
 import { warningsOf, warningText } from "./warnings.ts";
@@ -44,17 +44,27 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const listed = select(unsaid, style.limit);
   const sections = [
     [verdict, ...listed.shown.map((text) => `  - ${text}`), ...leftOutLines(listed, "reason", style)],
-    ...(mode === "full" ? fullSections : compactSections)(summary, style, failureLines(untrusted, style)),
+    ...(mode === "full" ? fullSections : compactSections)(summary, style, untrusted),
     warnings,
     [verdict],
   ];
+  return textOf(sections, style);
+}
+
+/** Returns the table of zones alone, to follow another tool's summary. It is empty for a run in one zone. */
+export function zonesText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
+  const style = styleOf(colour, listsAll, false);
+  return textOf([zoneLines(untrusted, style)], style);
+}
+
+function textOf(sections: readonly string[][], style: Style): string {
   return sections
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.map((each) => `${wrapped(each, style.columns).join("\n")}\n`).join(""))
     .join("\n");
 }
 
-function fullSections(summary: Summary, style: Style, failures: string[]): string[][] {
+function fullSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
   return [
     [...header(summary, style), ...subject(subjectOf(summary), style)],
     thresholds(summary, style),
@@ -63,19 +73,21 @@ function fullSections(summary: Summary, style: Style, failures: string[]): strin
     custom(summary, style),
     requests(summary, style),
     stepLines(summary, style),
+    zoneLines(untrusted, style),
     execution(summary, style),
     network(summary, style),
     byPrefix(summary, style, "WEBSOCKET", "ws_"),
     byPrefix(summary, style, "SERVER-SENT EVENTS", "sse_"),
     byPrefix(summary, style, "TARGET", "target_"),
-    failures,
+    failureLines(untrusted, style),
     ledger(summary, style),
     errors(summary, style),
     captureLines(summary, style),
   ];
 }
 
-function compactSections(summary: Summary, style: Style, failures: string[]): string[][] {
+function compactSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
+  const failures = failureLines(untrusted, style);
   const { iterations, agents, vuTime } = summary;
   const isExact = iterations.started === iterations.scheduled && (vuTime?.lostSeconds ?? 0) < 1;
   const isWell = agents.lost === 0 && agents.coverage === 1;
@@ -92,6 +104,7 @@ function compactSections(summary: Summary, style: Style, failures: string[]): st
     compactThresholds(summary, style),
     compactResults(summary, style),
     stepLines(summary, style),
+    zoneLines(untrusted, style),
     failures,
     isExact ? [] : ledger(summary, style),
     isExplained ? [] : errors(summary, style),

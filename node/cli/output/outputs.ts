@@ -88,7 +88,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
   const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
   let summary = ofRun;
-  const { summaryText } = await import("../../summary/text.ts");
+  const { summaryText, zonesText } = await import("../../summary/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map((output) => ({
@@ -110,10 +110,19 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     isPrinted = true;
     unguarded(text).write(options.followsProgress ? `\n${shown}` : shown);
   };
+  const printAll = (): void => {
+    if (options.hasText === false && mode !== "disabled") {
+      // No other tool's summary has the zones. A program may read that summary from stdout, unless our verdict ends it.
+      const stream = options.endsWithVerdict ? text : io.stderr;
+      const table = zonesText(summary, { colour: wantsColour(stream, io.env), listsAll });
+      if (table !== "") unguarded(stream).write(`\n${table}`);
+    }
+    printText();
+  };
   const onFailures = (messages: readonly string[]): void => {
     summary = failedBy(ofRun, messages);
     // A pipe or a device is written after the text, so its failure needs a new last line.
     if (isPrinted) printText(false);
   };
-  await writeFiles(outputs, printText, io, options.keepsVerdict ? undefined : onFailures);
+  await writeFiles(outputs, printAll, io, options.keepsVerdict ? undefined : onFailures);
 }

@@ -9,6 +9,7 @@ import { outcomeOf } from "../../summary/outcome.ts";
 import { subjectOf } from "../../summary/subject.ts";
 import { otherWarnings, verdictOf } from "../../summary/verdict.ts";
 import { warningText } from "../../summary/warnings.ts";
+import { selectZones } from "../../summary/zones.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Notice, Problems, Tabs } from "../base/parts.tsx";
@@ -21,6 +22,7 @@ import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
 import { Tiles } from "./tiles.tsx";
+import { Zones } from "./zones.tsx";
 
 /** `run` may differ from the id in the summary, because a stored run whose id was used again has a suffix. */
 export function Run({ run, tab = "charts", status }: { run: string; tab?: string | undefined; status: Status }) {
@@ -31,9 +33,11 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const failed = (summary.failures ?? []).reduce((sum, { count }) => sum + count, 0);
   const unmet =
     summary.thresholds.filter(isFailing).length + Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
+  const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
   const views: [name: string, view: VNode | undefined, alerts?: number][] = [
     ["Charts", <Charts summary={summary} />],
     ["Statistics", <Statistics summary={summary} earlier={earlier} />],
+    ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Failures", <Failures summary={summary} />, failed],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "csv-parse/sync";
 import type { Page } from "playwright-core";
 import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { summaryWithZones } from "../../summary/zone-summaries.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { startBrowser, violationsOn, WITHOUT_CHROMIUM } from "../../support/browser.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
@@ -296,6 +297,16 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await press(page, "Stop");
     await page.getByRole("status").getByText("INCOMPLETE: the run was stopped").waitFor();
     assert.equal(new Set(received.filter(({ url }) => url.startsWith("/users/")).map(({ url }) => url)).size, 7);
+  });
+
+  it("has a tab for the zones only if there are several, which names the threshold of the slow one", async () => {
+    assert.equal(await page.getByRole("link", { name: /^Zones/ }).count(), 0);
+    await page.route("**/api/v1/runs/zoned*", (route) => route.fulfill({ json: summaryWithZones(MARKUP) }));
+    await page.goto(`${serviceUrl}/#/runs/zoned`);
+    await follow(page, "Zones 1");
+    await page.getByRole("row", { name: MARKUP }).getByText("must be p(95)<300, and is 400ms").waitFor();
+    await page.getByRole("row", { name: /^us 2 20% 20% 200 1% 45ms 90ms/ }).waitFor();
+    await assertAccessible(page);
   });
 
   it("has a strict content security policy, which it never broke, and is closed without a token", async () => {

@@ -1,0 +1,42 @@
+// Shows the results of a run by zone.
+
+import type { VNode } from "preact";
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { selectZones, zoneColumns, type ZoneRow } from "../../summary/zones.ts";
+import { Bar } from "../base/parts.tsx";
+import { type Column, Table } from "../base/table.tsx";
+
+export function Zones({ summary }: { summary: Summary }): VNode {
+  const named = ({ label, problems }: ZoneRow) => (
+    <>
+      {printable(label)}
+      {problems.map(({ tone, text }, i) => (
+        <p key={i} class={tone}>
+          {printable(text)}
+        </p>
+      ))}
+    </>
+  );
+  const figures = zoneColumns(summary, ["med", "p(95)", "p(99)", "max"]).map(
+    ({ title, value, text }): Column<ZoneRow> => {
+      if (title === "count") return { title: "Count", value };
+      const bar = (row: ZoneRow) => (
+        <Bar fraction={row.relativeP95} text={text(row)} tone={row.problems[0]?.tone ?? ""} />
+      );
+      return {
+        title: title.startsWith("p(") ? title : title[0]!.toUpperCase() + title.slice(1),
+        value,
+        cell: title === "p(95)" ? bar : text,
+      };
+    },
+  );
+  return (
+    <Table<ZoneRow>
+      title="Zones"
+      rows={selectZones(summary).shown}
+      keyOf={({ name }) => name}
+      columns={[{ title: "Zone", kind: "wide", value: ({ label }) => label, cell: named }, ...figures]}
+    />
+  );
+}
