@@ -103,6 +103,7 @@ class Run {
     this.#random = new Random(seed ^ 0xa77ac);
     this.#world = new World(seed, {
       ...scenario.clocks,
+      ...(scenario.zones && { zones: scenario.zones.map(({ name }) => name) }),
       users: Math.ceil((scenario.users ?? 0) / agents),
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",
@@ -253,7 +254,8 @@ class Run {
       executor === undefined
         ? constantRate(name, this.#rate, seconds, 1000 * gracefulStopS)
         : withVus(executor, name, this.#rate, seconds);
-    return this.#phases?.plan(plan) ?? plan;
+    const zones = this.#options.scenario.zones?.filter(({ weight }) => weight > 0);
+    return { ...(this.#phases?.plan(plan) ?? plan), ...(zones && { zones }) };
   }
 
   #stop(on: Agent, byScript: boolean): void {
@@ -299,6 +301,7 @@ class Run {
     return {
       world: this.#world,
       meter: this.#meter,
+      plan: this.#plan("", this.#options.scenario.seconds),
       loads: this.#loads,
       rate: this.#rate * Math.max(1, ...this.#factors.map(({ factor }) => factor)),
       target: this.#hasArrivals ? this.#world.target : null,

@@ -26,6 +26,7 @@ export function keyOf({ scenario, agents, seed }: Job): string {
 export const COLUMNS: readonly GuaranteeName[] = [
   "never more",
   "never twice",
+  "zone shares",
   "once again",
   "takes over",
   "recovers",

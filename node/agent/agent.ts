@@ -63,6 +63,7 @@ import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { ownVersion } from "./version.ts";
+import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
 /** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
 const START_LEAD_MS = 2000;
@@ -260,7 +261,11 @@ export class Agent {
     const { level, features } = requiredLevel(parsed.plan);
     if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
       return { ok: false, faults: [TOO_LARGE] };
-    const warnings = [...parsed.warnings, ...this.#overVuLimit(parsed.plan)];
+    const warnings = [
+      ...parsed.warnings,
+      ...this.#overVuLimit(parsed.plan),
+      ...zoneWarnings(parsed.plan, this.members()),
+    ];
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, this.#operators, this.#clock.nowMs(), this.#startLeadMs);
@@ -296,6 +301,7 @@ export class Agent {
     if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
     if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
+    if (reply.kind === "missingZones") return { ok: false, faults: [zonesRefusal(reply.zones, this.members())] };
     if (reply.kind === "needsUpgrade") {
       const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
       return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };

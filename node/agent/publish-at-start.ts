@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import type { Plan } from "../plan/types.ts";
+import { missingZones, missingZonesText } from "../plan/zones.ts";
 import type { Agent, Published } from "./agent.ts";
 import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
@@ -45,11 +46,18 @@ export async function publishAtStart(
 ): Promise<string | null> {
   const { level } = requiredLevel(plan);
   const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
+  let hasNamedZones = false;
   const shouldPublish = () => {
     const members = agent.members();
     // An outdated agent cannot have started with a plan that it does not know.
     const first = members.find((member) => !isTooOld(member));
-    return members.length >= plan.start.minAgents && first?.id === agent.member;
+    if (members.length < plan.start.minAgents || first?.id !== agent.member) return false;
+    const zones = members.map(({ zone }) => zone);
+    const missing = missingZones(plan, zones);
+    if (missing.length > 0 && !hasNamedZones)
+      agent.log.warn(`the plan given with --publish waits while ${missingZonesText(missing, zones)}`);
+    hasNamedZones ||= missing.length > 0;
+    return missing.length === 0;
   };
   let published: Published | null = null;
   let hasWarned = false;

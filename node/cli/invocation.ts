@@ -2,6 +2,7 @@
 
 import type { Io } from "../common/io.ts";
 import type { Loaded } from "../loader/load.ts";
+import type { SourceValues } from "../loader/options/source-options.ts";
 import type { Values } from "../loader/options/spec.ts";
 import type { CommandName, COMMAND_SPECS } from "./args/command-specs.ts";
 import type { FollowOptions } from "./follow/follow.ts";
@@ -17,7 +18,7 @@ export interface Adaptation {
   /** If true, `--out experimental-prometheus-rw` writes the series of k6 instead of our own. */
   readonly usesK6Names?: boolean;
   /** Loads the test in place of the command, for options that have no flag in `run`. */
-  load?(): Promise<Loaded>;
+  load?(swarm?: Pick<SourceValues, "swarmZones">): Promise<Loaded>;
   /** Returns the options for following the run that differ from the command's own. */
   follow?(loaded: Loaded, usual: FollowOptions): Partial<FollowOptions>;
 }

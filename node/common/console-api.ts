@@ -44,6 +44,8 @@ export interface UploadJob {
   readonly scriptRefusal: string | null;
   /** The agent's Python, which imports a locustfile. */
   readonly python: string | null;
+  /** The distinct zones of the members. */
+  readonly zones: readonly string[];
   /** The folder for the results. It is null if the upload is only validated. */
   readonly results: string | null;
 }

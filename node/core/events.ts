@@ -130,7 +130,9 @@ export type Reply =
   /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */
   | { readonly kind: "keySpent" }
   /** These members are too old for the plan. */
-  | { readonly kind: "needsUpgrade"; readonly members: readonly MemberId[] };
+  | { readonly kind: "needsUpgrade"; readonly members: readonly MemberId[] }
+  /** No member is in these zones, which the plan names. */
+  | { readonly kind: "missingZones"; readonly zones: readonly string[] };
 
 export type Effect =
   /** The shell sends the frame to a linked peer or to any member, and dials first if there is no link. */

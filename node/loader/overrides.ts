@@ -8,6 +8,7 @@ import { formatDuration } from "../plan/syntax/units.ts";
 import type { ArrivalRateExecutor, Executor, Plan, RampingVusExecutor, Scenario } from "../plan/types.ts";
 import { toolOfDocument } from "../tools/table.ts";
 import type { SourceValues } from "./options/source-options.ts";
+import { parseZones } from "./options/zones.ts";
 
 type Written = Record<string, unknown>;
 export type Document = Written & { scenarios: Record<string, Written> };
@@ -232,6 +233,7 @@ export function overrideSettings(document: Document, values: SourceValues): void
   if (typeof values["local-ips"] === "string") overrideLocalAddresses(document, values["local-ips"]);
   if (typeof values["min-agents"] === "number")
     document["start"] = { ...(document["start"] as Written | undefined), minAgents: values["min-agents"] };
+  if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
 }
 

@@ -15,6 +15,8 @@ export interface SourceOptions {
   readonly target?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly tags?: Readonly<Record<string, string>>;
+  /** Maps a zone of the agents to its weight. */
+  readonly zones?: Readonly<Record<string, number>>;
   readonly rate?: number;
   readonly vus?: number;
   readonly spawnRate?: number;

@@ -115,8 +115,9 @@ function argumentOf(source) {
  * The command line rejects an unknown option, with the nearest known one.
  * @param {Options} options
  */
-function flagsOf({ args = [], env = {}, tags = {}, ...named }) {
-  const flags = Object.entries(named).flatMap(([name, value]) => {
+function flagsOf({ args = [], env = {}, tags = {}, zones, ...named }) {
+  const weights = zones && Object.entries(zones).map((entry) => entry.join("="));
+  const flags = Object.entries({ ...named, zones: weights }).flatMap(([name, value]) => {
     const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     const text = name === "duration" && typeof value === "number" ? `${value}ms` : value;
     return value === undefined ? [] : [`--${flag}=${text}`];

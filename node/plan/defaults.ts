@@ -99,6 +99,9 @@ export const LIMITS = {
   nameLength: 200,
   regexLength: 500,
   minAgents: 100_000,
+  zones: 100,
+  /** An agent's `--zone` cannot be longer. */
+  zoneLength: 100,
   /** The maximum number of VUs of one scenario across the whole swarm. */
   vus: 10_000_000,
   iterations: 1_000_000_000_000,

@@ -1,6 +1,7 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
 import type { Plan } from "./types.ts";
+import { zonesNeededBy } from "./zones.ts";
 
 /** Every plan needs this level, which is that of the previous release. Older agents may not join a swarm. */
 export const MIN_PROTOCOL_LEVEL = 2;
@@ -15,6 +16,7 @@ export interface Feature {
 
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
 const FEATURES: readonly Feature[] = [
+  { name: "zones", level: 3, isUsedBy: (plan) => zonesNeededBy(plan).length > 0 },
   { name: "the proxy variables or proxies", level: 3, isUsedBy: ({ proxies }) => proxies !== undefined },
   { name: "tls.pfx or tls.passphrase", level: 3, isUsedBy: ({ tls }) => (tls?.pfx ?? tls?.passphrase) !== undefined },
   {

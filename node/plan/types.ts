@@ -10,6 +10,8 @@ export interface Plan {
   readonly start: { readonly minAgents: number; readonly delayMs: number };
   /** Decides whether agents that see no majority stop their load, or continue and possibly exceed the planned rate. */
   readonly onMinority: OnMinority;
+  /** The load is divided among these zones, which are sorted by name. Agents of other zones have no share. */
+  readonly zones?: readonly Zone[];
   /**
    * With `high`, each agent runs a pacer thread that wakes its load threads on time. Otherwise they use a 1 ms timer.
    */
@@ -42,6 +44,12 @@ export interface Plan {
   readonly hosts?: Readonly<Record<string, string>>;
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
   readonly observe?: { readonly url: string; readonly intervalMs: number };
+}
+
+export interface Zone {
+  readonly name: string;
+  /** The weight is relative to those of the plan's other zones. */
+  readonly weight: number;
 }
 
 /** Names the content of a file. The plan's hash, and so an operator's signature, covers the content through it. */
@@ -523,6 +531,8 @@ export interface Threshold {
   readonly metric: string;
   /** The tags restrict the metric, as in k6's `metric{scenario:x}`. An empty value also selects what lacks the tag. */
   readonly tags: Readonly<Record<string, string>>;
+  /** This is present if the tag `zone` can only mean the agents' zone, because no step has a tag of that name. */
+  readonly selectsAgents?: true;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;
   readonly aggregator: Aggregator;

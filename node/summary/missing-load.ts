@@ -57,6 +57,7 @@ export function shortfallsOf(summary: Summary): Shortfall[] {
   if (isFinished && summary.startedAt === null) return because("the run never started", "too few agents joined");
   const reasons = [
     ...refusals(summary),
+    ...emptyZones(summary),
     ...crashedThreads(summary),
     ...exhaustedData(summary),
     ...[...missedIterations(summary), ...lostVuTime(summary), ...unsentRequests(summary)].sort(
@@ -74,6 +75,14 @@ function refusals({ refusals = [] }: Summary): Shortfall[] {
     const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
     return because(`${agents} refused the target ${target}`, "allow it on every agent with --allow-target");
   });
+}
+
+/** No loss is tolerated here, because a small zone's whole load may be less than the tolerance for the run. */
+function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
+  if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
+  return Object.entries(zones).flatMap(([zone, { withoutAgents }]) =>
+    withoutAgents ? because(`the zone ${onOneLine(zone)} lost all its agents`, "no other zone sends its load") : [],
+  );
 }
 
 /** After a crash no loss is tolerated, and a drop at one of the plan's limits may be a result of the crash as well. */

@@ -32,6 +32,7 @@ export interface AgentParts {
   readonly index: number;
   readonly id: MemberId;
   readonly realm: number;
+  readonly zone: string;
   readonly clock: LocalClock;
   readonly machine: Machine;
   readonly engine: SimulatedEngine;
@@ -41,6 +42,7 @@ export interface AgentParts {
 export class Agent {
   readonly index: number;
   readonly id: MemberId;
+  readonly zone: string;
   /** Agents discover only the addresses of agents in the same realm, as if each realm had its own DNS name. */
   realm: number;
   readonly clock: LocalClock;
@@ -71,6 +73,7 @@ export class Agent {
     this.index = parts.index;
     this.id = parts.id;
     this.realm = parts.realm;
+    this.zone = parts.zone;
     this.clock = parts.clock;
     this.machine = parts.machine;
     this.engine = parts.engine;

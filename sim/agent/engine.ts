@@ -50,7 +50,7 @@ export interface EngineOptions {
   readonly users: number;
   readonly clock: LocalClock;
   /** The target that receives the arrivals. With null, only shares are simulated. */
-  readonly target: Target | null;
+  readonly target: Pick<Target, "hit"> | null;
   /** If true, the engine offers no load before its first lease. If false, it starts with an unbounded lease. */
   readonly needsLease: boolean;
 }

@@ -7,6 +7,18 @@ export class Target {
   duplicates = 0;
   /** The highest number of any hit. */
   highest = -1;
+  /** The numbers that came from each zone. */
+  readonly byZone = new Map<string, number[]>();
+
+  seenFrom(zone: string): Pick<Target, "hit"> {
+    if (zone === "") return this;
+    return {
+      hit: (run, k, atMs) => {
+        this.byZone.getOrInsert(zone, []).push(k);
+        this.hit(run, k, atMs);
+      },
+    };
+  }
 
   hit(run: string, k: number, atMs: number): void {
     let hits = this.#hits.get(run);

@@ -1,5 +1,6 @@
 // Checks a simulated run against its guarantees. Each check finds the worst value and compares it with the bound.
 
+import type { Plan } from "../../node/plan/types.ts";
 import type { Target } from "../agent/target.ts";
 import { VU_ITERATION_MS } from "../agent/vus.ts";
 import type { PhaseShell } from "../scenarios/phase-shell.ts";
@@ -11,6 +12,7 @@ import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./ra
 import { differenceFromRecorded } from "./recorded-results.ts";
 import type { SummaryReply } from "./summary-queries.ts";
 import type { ViewWatch } from "./view-watch.ts";
+import { zoneShares } from "./zones.ts";
 
 const ALMOST_ALL = 0.99;
 /** Shares are multiples of 2^-32, so a sum of many shares may differ from 1 by a rounding error up to this size. */
@@ -50,6 +52,7 @@ export interface Load {
 export interface Observations {
   readonly world: World;
   readonly meter: Meter;
+  readonly plan: Plan;
   readonly loads: readonly Load[];
   /** The highest planned rate in arrivals per second, including any scaling of the run. */
   readonly rate: number;
@@ -123,6 +126,11 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
     const { highest: worst, duplicates } = target;
     const bound = maxNumber({ target, run: runs[0] ?? "", replies }, world.agents.length);
     return { held: worst < bound && duplicates === 0, worst, bound, unit: "", detail: `${duplicates} sent twice` };
+  },
+  "zone shares": ({ lost }, observed) => {
+    const { worst, faults } = zoneShares(observed, lost);
+    const bound = 1 + MAX_EXCESS;
+    return { held: worst <= bound && faults.length === 0, worst, bound, unit: "x", detail: faults.join("; ") };
   },
   "one run": (_, { runs }) => ({
     ...none(new Set(runs).size, `runs: ${runs.join(" ")}`),

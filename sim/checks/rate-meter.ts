@@ -35,6 +35,8 @@ interface Sum {
 }
 
 export class Meter {
+  /** For each zone, the fraction of the rate that its agents offered in each sample. */
+  readonly byZone = new Map<string, number[]>();
   readonly #world: World;
   readonly #series = new Map<string, Series>();
   readonly #sums = new Map<string, Sum>();
@@ -42,6 +44,7 @@ export class Meter {
   readonly #firstMs: (number | undefined)[] = [];
   readonly #lastMs: (number | undefined)[] = [];
   #agent = 0;
+  #zone: number[] | undefined;
   #nowMs = 0;
   /** The most recently used plan is cached, because the next lookup is nearly always for the same plan. */
   #plan = "";
@@ -80,10 +83,12 @@ export class Meter {
 
   sample(): void {
     for (const sum of this.#sums.values()) sum.offered = sum.lapsed = 0;
+    for (const samples of this.byZone.values()) samples.push(0);
     this.#nowMs = this.#world.elapsedMs;
     for (const agent of this.#world.agents) {
       if (!agent.isRunning || agent.isFrozen) continue;
       this.#agent = agent.index;
+      this.#zone = agent.zone === "" ? undefined : this.byZone.getOrInsert(agent.zone, [0]);
       agent.engine.shares(agent.clock.at(this.#nowMs), this.#take);
     }
     for (const [plan, series] of this.#series) {
@@ -98,6 +103,7 @@ export class Meter {
     const sum = this.#sum;
     if (sum === undefined) return;
     sum.offered += offered;
+    if (this.#zone !== undefined) this.#zone[this.#zone.length - 1]! += offered;
     if (offered > 0) {
       this.#firstMs[this.#agent] ??= this.#nowMs;
       this.#lastMs[this.#agent] = this.#nowMs;

@@ -17,6 +17,7 @@ import { SCALING } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
 import { SHORTAGES } from "./shortages.ts";
 import { STALLS } from "./stalls.ts";
+import { ZONE_SCENARIOS } from "./zones.ts";
 
 export const SCENARIOS: readonly Scenario[] = [
   ...SCALING,
@@ -32,6 +33,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MAJORITY_LOSSES,
   ...PHASES,
   ...HANDOVERS,
+  ...ZONE_SCENARIOS,
   ...MIXTURES,
 ];
 

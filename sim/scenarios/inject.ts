@@ -113,10 +113,10 @@ export class FaultInjector {
     return random.pick(reachable.length > 0 ? reachable : this.#world.running());
   }
 
-  #end({ kind, who, oldestFirst }: Of<"crash" | "unplug" | "leave">, random: Random): void {
-    const candidates = this.#world.running();
+  #end({ kind, who, oldestFirst, zone }: Of<"crash" | "unplug" | "leave">, random: Random): void {
+    const candidates = this.#world.running().filter((agent) => (zone ?? agent.zone) === agent.zone);
     const chosen =
-      oldestFirst === true
+      oldestFirst === true || zone !== undefined
         ? candidates.slice(0, howMany(who, this.#agents, candidates.length))
         : this.#choose(who, random);
     for (const agent of chosen) this.#world[kind](agent.id);

@@ -1,6 +1,7 @@
 // Defines the types of a simulator scenario, which is plain data: a timeline of faults and the guarantees that must
 // hold.
 
+import type { Zone } from "../../node/plan/types.ts";
 import type { Conditions } from "../base/latency.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
 
@@ -18,7 +19,12 @@ export type HowMany =
 
 /** A fault to inject. The affected agents are chosen at random among those that are running. */
 export type Fault =
-  | { readonly kind: "crash" | "unplug" | "leave"; readonly who: HowMany; readonly oldestFirst?: boolean }
+  | {
+      readonly kind: "crash" | "unplug" | "leave";
+      readonly who: HowMany;
+      readonly oldestFirst?: boolean;
+      readonly zone?: string;
+    }
   | { readonly kind: "join"; readonly who: HowMany; readonly overS?: number }
   /** Kills agents with SIGKILL and starts a replacement for each after `afterS` seconds. */
   | { readonly kind: "restart"; readonly who: HowMany; readonly afterS: Drawn }
@@ -119,6 +125,11 @@ export type Guarantee =
   | { readonly name: "no false stops" }
   /** No running agent is reported as lost. */
   | { readonly name: "no false losses" }
+  /**
+   * No zone offers more than 1.05 times its share in any second or sends another zone's work, and every summary adds up by
+   * zone and names exactly the zones in `lost` as having lost all their agents.
+   */
+  | { readonly name: "zone shares"; readonly lost: readonly string[] }
   | { readonly name: "one run" }
   /**
    * No fixed iteration is sent twice, at most the fraction `missing` is never sent, and every summary says that the run
@@ -224,6 +235,8 @@ export interface Scenario {
   readonly isOneCommand?: true;
   /** The load then begins when the swarm has prepared it, and the times of the faults count from there. */
   readonly phases?: Phases;
+  /** The agents take these zones in turn. The plan leaves out a zone whose weight is 0. */
+  readonly zones?: readonly Zone[];
   readonly timeline: readonly Planned[];
   /**
    * Adds a random selection of the faults in `of`, each at most once. `count` bounds their number and `atS` their

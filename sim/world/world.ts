@@ -37,6 +37,8 @@ export interface WorldOptions {
   readonly driftPpm: number;
   /** Each agent records this many tag values that no other agent has. */
   readonly users: number;
+  /** The agents take these zones in turn. */
+  readonly zones: readonly string[];
   event(agent: Agent, event: SwarmEvent): void;
   phaseEffect(agent: Agent, effect: PhaseEffect): void;
 }
@@ -47,6 +49,7 @@ const DEFAULTS: WorldOptions = {
   skewMs: 0,
   driftPpm: 0,
   users: 0,
+  zones: [""],
   event: () => {},
   phaseEffect: () => {},
 };
@@ -301,14 +304,15 @@ export class World {
   }
 
   #start(realm: number, weight = 1): Agent {
-    const { make, fidelity, skewMs, driftPpm, users } = this.#options;
+    const { make, fidelity, skewMs, driftPpm, users, zones } = this.#options;
     const index = this.agents.length;
+    const zone = zones[index % zones.length]!;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
     const clock = new LocalClock(this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
     const self = {
       id,
       name: id,
-      zone: "",
+      zone,
       addresses: [id],
       api: "",
       weight,
@@ -317,9 +321,9 @@ export class World {
     };
     const startedAtMs = this.#queue.nowMs;
     const machine = make(self, clock.at(startedAtMs), this.#tables);
-    const target = fidelity === "arrivals" ? this.#target : null;
+    const target = fidelity === "arrivals" ? this.#target.seenFrom(zone) : null;
     const engine = new SimulatedEngine({ member: id, index, users, clock, target, needsLease: givesLeases(machine) });
-    const agent = new Agent({ index, id, realm, clock, machine, engine, startedAtMs });
+    const agent = new Agent({ index, id, realm, zone, clock, machine, engine, startedAtMs });
     this.#directory.add(agent);
     this.#processes.started(agent);
     return agent;

@@ -27,6 +27,7 @@ export interface PreparationOptions {
   readonly engine: Pick<LoadEngine, "prepareRun" | "release">;
   readonly scripts: ScriptPolicy;
   readonly secrets: SecretsDirectory;
+  readonly zone: string;
   readonly log: Logger;
   /** Reports that the agent is ready for a run, or why it is not. A refusal may be followed by readiness. */
   prepared(run: string, refusal: string | null): void;
@@ -132,7 +133,8 @@ export class Preparations {
     store.settle(refs);
     const entries = Object.entries(plan.files ?? {}).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
     const files = Object.fromEntries(entries);
-    const inputs = { files, secrets: { ...(await this.#secretsOfScript(plan, files)), ...named }, setupData: null };
+    const all = { ...(await this.#secretsOfScript(plan, files)), ...named };
+    const inputs = { files, secrets: all, setupData: null, zone: this.#options.zone };
     const flaw = networkOf(plan, inputs)?.flaw ?? null;
     if (flaw !== null) throw new Error(flaw.message);
     return inputs;

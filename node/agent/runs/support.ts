@@ -51,6 +51,7 @@ export class RunSupport {
       engine,
       scripts: this.scripts,
       secrets: new SecretsDirectory(config.secretsDir, config.ownKeyFiles),
+      zone: config.zone,
       log,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });

@@ -59,7 +59,8 @@ async function uploadOf({ headers, raw }: FastifyRequest, reply: FastifyReply, a
   const gone = new AbortController();
   reply.raw.once("close", () => gone.abort());
   const { python } = (await agent.support()).scripts;
-  return { body: raw, contentType, signal: gone.signal, scriptRefusal: await scriptRefusalOf(agent), python };
+  const zones = [...new Set(agent.members().map(({ zone }) => zone))];
+  return { body: raw, contentType, signal: gone.signal, scriptRefusal: await scriptRefusalOf(agent), python, zones };
 }
 
 async function storeFiles(agent: Agent, { blobs = [] }: LoadedUpload, folder: string): Promise<void> {

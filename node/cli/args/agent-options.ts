@@ -1,6 +1,6 @@
 // Defines the options of `loadswarm agent`.
 
-import { ENV, MAX_FILES_SIZE, MIN_AGENTS, PYTHON } from "../../loader/options/source-options.ts";
+import { ENV, MAX_FILES_SIZE, MIN_AGENTS, PYTHON, ZONES } from "../../loader/options/source-options.ts";
 import { TARGET, TARGET_URL } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
@@ -74,7 +74,7 @@ export const AGENT = [
     type: "string",
     default: "",
     value: "ZONE",
-    help: "zone of this agent, shown in status and metrics",
+    help: "zone of this agent, by which load and results are divided",
   },
   {
     name: "node",
@@ -91,6 +91,7 @@ export const AGENT = [
     help: "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
   },
   { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
+  { ...ZONES, flagOnly: false, help: "divide the load of --publish among the agents' zones, as in eu=70,us=30" },
   {
     ...ENV,
     flagOnly: false,

@@ -131,8 +131,8 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
       warn("--target (LOADSWARM_TARGET) is ignored without --publish; POST /tests uses --target-url", io);
     return null;
   }
-  const { target, env, "target-url": defaultTarget, "min-agents": minAgents } = values;
-  const own = { target, env, python: values.python, "target-url": defaultTarget, "min-agents": minAgents };
+  const { target, env, zones, "target-url": defaultTarget, "min-agents": minAgents } = values;
+  const own = { target, env, zones, python: values.python, "target-url": defaultTarget, "min-agents": minAgents };
   const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, "agent");
   checkPlanAtStart(loaded);
   // The run starts as soon as minAgents have joined, and they are usually started with the same options.

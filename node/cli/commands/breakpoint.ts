@@ -10,6 +10,7 @@ import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
+import { zonesNeededBy } from "../../plan/zones.ts";
 import { exitCode, hasEnded } from "../../summary/exit-code.ts";
 import { summaryText } from "../../summary/text.ts";
 import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
@@ -19,7 +20,7 @@ import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/ver
 import { bounded } from "../follow/bounded-source.ts";
 import type { RunSource } from "../follow/follow.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
-import { swarmSource, watchingClient } from "../follow/swarm-source.ts";
+import { swarmSource, watchingClient, clientOf, fetchZones } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { localPython } from "../local/local-python.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
@@ -45,7 +46,9 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const [source] = invocation.positionals as [string];
   if (values["max-rate"] < values.rate)
     throw new LoadswarmError("USAGE", "--max-rate is below --rate", "The search starts at --rate and goes up.");
-  const loaded = await loadSource(source, { ...values, rate: null, vus: null }, io);
+  const { to } = values;
+  const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io)) };
+  const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null }, io);
   const range = rangeOf(loaded.plan, values);
   warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>
@@ -83,7 +86,7 @@ async function withGenerator(
   if (values.to === null) {
     const local = { ...values, "allow-target": await allowedTargets(loaded.plan, values["allow-target"], io) };
     return withLocalSwarm(
-      { ...local, python: localPython(loaded.plan, values.python, io) },
+      { ...local, python: localPython(loaded.plan, values.python, io), localZones: zonesNeededBy(loaded.plan) },
       loaded.hasCode,
       io,
       (swarm) => use((document) => swarm.start(document, file, loaded.blobs)),

@@ -3,13 +3,14 @@
 import { fetchMembers } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { toolOf } from "../../tools/table.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
-import { clientOf, swarmSource, watchingClient } from "../follow/swarm-source.ts";
+import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
@@ -29,7 +30,8 @@ export async function command(
   const values = withPrefixedVariables(given, io);
   if (values["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, values, io, adaptation.load);
   const file = maskUrl(source);
-  const plan = await (adaptation.load?.() ?? loadSource(source, values, io));
+  const swarmZones = () => zonesOfSwarm(values, io);
+  const plan = await (adaptation.load?.({ swarmZones }) ?? loadSource(source, { ...values, swarmZones }, io));
   if (values.out.length > 0 && values.detach)
     warn("--out has no effect with --detach, because the command that follows a run writes its outputs", io);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
@@ -88,6 +90,12 @@ export async function command(
     (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : "when the agents are ready");
   note(printable(`run ${run}: ${agents}, starts ${start}`));
   return finish(followed);
+}
+
+async function zonesOfSwarm(values: Invocation<"publish">["values"], io: Io): Promise<string[]> {
+  const client = clientOf(values, io);
+  if (values["own-run"]) await untilReachable(client);
+  return fetchZones(client);
 }
 
 function checkKey(key: string | null): void {

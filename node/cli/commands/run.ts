@@ -6,6 +6,7 @@ import type { Io } from "../../common/io.ts";
 import type { Loaded } from "../../loader/load.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { zonesNeededBy } from "../../plan/zones.ts";
 import { toolOf, toolOfFile } from "../../tools/table.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import type { Follower } from "../follow/follow.ts";
@@ -38,7 +39,8 @@ export async function command(
   const values = { ...given, ...pushes, "allow-target": await allowedTargets(hosts, given["allow-target"], io) };
   const allowsScripts = isScript || (await preparing).loaded.hasCode;
   const python = isScript ? null : localPython((await preparing).loaded.plan, given.python, io);
-  return withLocalSwarm({ ...values, python }, allowsScripts, io, async (swarm) => {
+  const localZones = isScript && given.zones === null ? [] : zonesNeededBy((await preparing).loaded.plan);
+  return withLocalSwarm({ ...values, python, localZones }, allowsScripts, io, async (swarm) => {
     const { loaded, note, finish } = await preparing;
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);

@@ -108,3 +108,8 @@ export async function latestRun(client: FailoverClient, withStored = false): Pro
   if (latest !== undefined) return latest;
   throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", "Publish one: loadswarm publish PLAN --to URL");
 }
+
+export async function fetchZones(client: ReturnType<typeof clientOf>): Promise<string[]> {
+  const { members } = await fetchMembers((request) => client.call(request));
+  return members.map(({ zone }) => zone);
+}

@@ -1,6 +1,6 @@
 // Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
 
-import { EXIT } from "../../common/errors.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
 import type { MAX_FILES_SIZE } from "../../loader/options/source-options.ts";
@@ -8,6 +8,7 @@ import type { Values } from "../../loader/options/spec.ts";
 import type { AGENTS, ENGINE } from "../args/common-options.ts";
 import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
 import type { RunSource } from "../follow/follow.ts";
+import { warn } from "../warnings.ts";
 import type { AgentProcesses } from "./spawn-agents.ts";
 import { type RunningAgent, startAgent } from "./start-agent.ts";
 
@@ -18,6 +19,8 @@ type Options = readonly [...typeof ENGINE, ...typeof PUSH, typeof AGENTS, typeof
 type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> & {
   readonly "log-level": string;
   readonly ui?: boolean;
+  /** The agents take these zones in turn, so that a test with zones can be tried on one machine. */
+  readonly localZones: readonly string[];
   /** The agents run locustfiles in this Python (local-python.ts). */
   readonly python?: string | null;
   /** Serves the console at this address, with the form of a locustfile. */
@@ -40,6 +43,7 @@ export async function withLocalSwarm(
   io: Io,
   use: (swarm: LocalSwarm) => Promise<number>,
 ): Promise<number> {
+  checkZones(values, io);
   const others = values.agents === 1 ? null : new (await import("./spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
   // Until a run is published there is nothing to stop, so Ctrl-C simply shuts everything down.
@@ -74,12 +78,21 @@ export async function withLocalSwarm(
   }
 }
 
+function checkZones({ localZones: zones, agents }: LocalValues, io: Io): void {
+  if (zones.length > agents) {
+    const hint = `Run it on a swarm with --to, or try it on this machine with --agents ${zones.length}.`;
+    throw new LoadswarmError("USAGE", `the test needs an agent in each of the zones ${zones.join(", ")}`, hint);
+  }
+  if (zones.length > 0) warn(`agents on this machine stand in for the zones: ${zones.join(", ")}`, io);
+}
+
 async function startAgents(
   values: LocalValues,
   io: Io,
   others: AgentProcesses | null,
   allowScripts: boolean,
 ): Promise<RunningAgent> {
+  const zoneOf = (i: number): string => values.localZones[i % values.localZones.length] ?? "";
   const config = {
     listen: null,
     api: values.ui ? (values["ui-address"] ?? "127.0.0.1:0") : null,
@@ -87,7 +100,7 @@ async function startAgents(
     join: [],
     joinDns: [],
     name: "",
-    zone: "",
+    zone: zoneOf(0),
     workers: values.workers,
     swarmKeyFile: values["swarm-key"],
     health: null,
@@ -113,9 +126,10 @@ async function startAgents(
   if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
   const { untilMembers, withoutSettings } = await import("./spawn-agents.ts");
   const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };
-  const first = await others.start({ env, name: "agent-2", join: [], flags });
+  const flagsOf = (i: number): string[] => (zoneOf(i) === "" ? flags : [...flags, `--zone=${zoneOf(i)}`]);
+  const first = await others.start({ env, name: "agent-2", join: [], flags: flagsOf(1) });
   const rest = Array.from({ length: values.agents - 2 }, (_, i) =>
-    others.start({ env, name: `agent-${i + 3}`, join: [first.listen], flags }),
+    others.start({ env, name: `agent-${i + 3}`, join: [first.listen], flags: flagsOf(i + 2) }),
   );
   const own = startAgent({ ...config, name: "agent-1", listen: "127.0.0.1:0", join: [first.listen], workers });
   await Promise.all([...rest, own]);

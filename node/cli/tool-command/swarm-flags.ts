@@ -2,7 +2,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS } from "../../loader/options/source-options.ts";
+import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { AGENTS, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
@@ -17,6 +17,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...CLIENT,
   OPERATOR_KEY,
   MIN_AGENTS,
+  ZONES,
   AGENTS,
   ...ENGINE,
   MAX_FILES_SIZE,

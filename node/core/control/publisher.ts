@@ -3,6 +3,7 @@
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
 import type { Plan } from "../../plan/types.ts";
+import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -13,7 +14,7 @@ import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
 import { canRun, tooOldIn } from "../view/levels.ts";
 
-type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" }>;
+type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" | "missingZones" }>;
 
 export class Publisher {
   readonly #self: MemberId;
@@ -51,6 +52,9 @@ export class Publisher {
     if (!this.#runs.hasRoomFor(document, nowMs)) return { kind: "tooManyRuns" };
     const tooOld = tooOldIn(this.#membership.agreement.view, input);
     if (tooOld.length > 0) return { kind: "needsUpgrade", members: tooOld };
+    // A plan that waits for more agents also waits for their zones.
+    const zones = this.#membership.agreement.view.size < plan.start.minAgents ? [] : this.#missingZones(plan);
+    if (zones.length > 0) return { kind: "missingZones", zones };
     const record: RunRecord = {
       spec: {
         id,
@@ -193,6 +197,16 @@ export class Publisher {
 
   #hasEnoughAgents(spec: Pick<RunSpec, "plan" | "level">): boolean {
     const { agreement } = this.#membership;
-    return agreement.view.size - tooOldIn(agreement.view, spec).length >= spec.plan.start.minAgents;
+    const able = agreement.view.size - tooOldIn(agreement.view, spec).length;
+    return able >= spec.plan.start.minAgents && this.#missingZones(spec.plan).length === 0;
+  }
+
+  #missingZones(plan: Plan): string[] {
+    const { agreement, members } = this.#membership;
+    const staying = agreement.view.ids.flatMap((id) => members.get(id) ?? []).filter(({ state }) => state === "alive");
+    return missingZones(
+      plan,
+      staying.map(({ zone }) => zone),
+    );
   }
 }

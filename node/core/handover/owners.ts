@@ -1,9 +1,10 @@
 // Finds the member that should hold a VU's ranges now.
 
 import { poolsOf } from "../../plan/schedule/pools.ts";
-import { cut, position } from "../../plan/schedule/stripe.ts";
+import { owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import { HANDOVER, startOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
 import type { MemberId, RunRecord } from "../records.ts";
 import { levelOf } from "../view/levels.ts";
 
@@ -28,8 +29,9 @@ export class Owners {
   readonly #self: MemberId;
   readonly #ids: readonly MemberId[];
   readonly #isTaker: readonly boolean[];
-  /** The position at which each member's stripe ends. */
-  readonly #ends: readonly number[];
+  readonly #stripes: readonly Stripe[];
+  /** A VU never leaves its zone, so each zone has its own takers. */
+  readonly #groups: readonly (Group & { readonly takers: readonly MemberId[]; readonly isOwn: boolean })[];
   /** True if this agent can run ranges itself. */
   readonly staysHere: boolean;
 
@@ -43,10 +45,14 @@ export class Owners {
     this.#self = membership.own().id;
     this.#ids = view.ids;
     this.#isTaker = view.ids.map((id) => id !== this.#self && !absent.has(id) && takesHandovers(membership, id, level));
-    this.takers = view.ids.filter((_, i) => this.#isTaker[i]);
-    this.#ends = cut(view.members.map(({ id, weight }) => (absent.has(id) ? 0 : weight))).map(
-      ({ low, width }) => low + width,
-    );
+    const zoning = zoningOf(run.spec, membership.members);
+    this.#groups = groupsIn(view, absent, zoning).map((group, i) => ({
+      ...group,
+      takers: group.positions.filter((at) => this.#isTaker[at]).map((at) => view.ids[at]!),
+      isOwn: zoning === undefined || zoning.zones[i]!.name === membership.own().zone,
+    }));
+    this.takers = this.#groups.flatMap(({ takers }) => takers);
+    this.#stripes = stripesIn(view, this.#groups);
     // A newcomer's clock may be a little behind that of the sender, so the newest view counts too.
     const isMember = view.positionOf(this.#self) >= 0 || newest.positionOf(this.#self) >= 0;
     this.staysHere = !isClosed && isMember && !absent.has(this.#self);
@@ -58,13 +64,21 @@ export class Owners {
    */
   destinationOf(vu: number): MemberId | null {
     const at = position(vu);
-    let [low, high] = [0, this.#ends.length - 1];
+    const { positions, takers, isOwn } = this.#groups.find(({ stripe }) => owns(stripe, vu))!;
+    let [low, high] = [0, positions.length - 1];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.#ends[middle]! > at) high = middle;
+      const stripe = this.#stripes[positions[middle]!]!;
+      if (stripe.low + stripe.width > at) high = middle;
       else low = middle + 1;
     }
-    if (this.#isTaker[low]) return this.#ids[low]!;
-    return this.staysHere ? null : (this.takers[vu % this.takers.length] ?? null);
+    const owner = positions[low];
+    if (owner !== undefined && this.#isTaker[owner]) return this.#ids[owner]!;
+    return this.staysHere && isOwn ? null : (takers[vu % takers.length] ?? null);
+  }
+
+  /** Returns false for a VU of another zone, whose ranges this agent may keep as a backup but must not run. */
+  isInOwnZone(vu: number): boolean {
+    return this.#groups.some(({ stripe, isOwn }) => isOwn && owns(stripe, vu));
   }
 }

@@ -162,7 +162,11 @@ export class RunHandover {
       this.#loans.borrow([...this.#held, ...this.#loose], now, nowMs);
     }
     reservation.repeat(nowMs);
-    const add = this.#route(destinationOf, isCurrent && isReady && !this.isClosed);
+    const mayAdd = (range: Range): boolean =>
+      isCurrent && isReady && !this.isClosed && (this.#loans.isLoan(range) || now.isInOwnZone(range.vu));
+    const add = this.#route(destinationOf, mayAdd);
+    // The last agent of a zone would wait in vain for a taker before it exits.
+    if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
     this.#order(
       moving.filter((range) => !reservation.covers(range)),
       add,
@@ -190,20 +194,20 @@ export class RunHandover {
       const { pool, vu } = range;
       if (this.#loans.isLoan(range)) return this.#loans.borrowerOf(range);
       // A VU that moves logs in again with its row, which is worth it only to save its iterations.
-      if (this.#pools[pool]!.hasVuRows === true && now.staysHere) return null;
+      if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(vu)) return null;
       return (early.has(pool) ? soon : now).destinationOf(vu);
     };
   }
 
   /** Turns loose ranges into transfers, and returns those that the engine should get. It holds one range of each VU. */
-  #route(destinationOf: (range: Range) => MemberId | null, mayAdd: boolean): Range[] {
+  #route(destinationOf: (range: Range) => MemberId | null, mayAdd: (range: Range) => boolean): Range[] {
     const [add, loose] = [[] as Range[], this.#loose.splice(0).sort((a, b) => a.from - b.from)];
     if (loose.length === 0) return add;
     const inEngine = new Set(this.#held.map(keyOf));
     const batches = new Map<MemberId, Range[]>();
     for (const range of loose) {
       const to = destinationOf(range);
-      if (to === null && mayAdd && (this.#isLate(range) || !inEngine.has(keyOf(range)))) {
+      if (to === null && mayAdd(range) && (this.#isLate(range) || !inEngine.has(keyOf(range)))) {
         inEngine.add(keyOf(range));
         add.push(range);
       } else if (to === null || this.#reservation.covers(range)) this.#loose.push(range);

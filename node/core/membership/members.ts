@@ -100,6 +100,8 @@ export interface Tables {
 export const PLAIN_TABLES: Tables = { records: () => new Map(), ids: () => new Set() };
 
 export class Members {
+  /** True once any record has named a zone. */
+  hasZones = false;
   readonly #records: Records;
   /** The digest covers all known records and does not depend on the order in which they arrived. */
   #digest = 0;
@@ -206,6 +208,7 @@ export class Members {
   #put(record: MemberRecord, instead?: MemberRecord): MemberRecord {
     if (instead !== undefined) this.#digest ^= digestOf(instead);
     this.#digest ^= digestOf(record);
+    this.hasZones ||= record.zone !== "";
     this.#records.set(record.id, record);
     return record;
   }

@@ -33,6 +33,7 @@ export interface Poll {
   readonly reported: ReadonlySet<MemberId>;
   /** True if the load has ended and drained on all members. */
   readonly isDrained: boolean;
+  readonly zoneOf: (id: MemberId) => string | undefined;
 }
 
 /** The director waits for the members to be ready, for some to become ready during the run, or for the load to drain. */
@@ -151,7 +152,10 @@ export class Director {
         canRun(one, spec) && !ready.has(one.id) && !reported.has(one.id) && !this.#agreement().isExcluded(one.id),
     ).length;
     if (ready.size + preparing === 0) return aborted({ cause: "unready", reason: "no agent can run it" }, nowMs);
-    if (ready.size <= preparing) {
+    const lacking = plan.zones?.find(({ name }) => !ready.values().some((id) => poll.zoneOf(id) === name));
+    if (lacking !== undefined && preparing === 0)
+      return aborted({ cause: "unready", reason: `no agent of the zone ${lacking.name} can run it` }, nowMs);
+    if (ready.size <= preparing || lacking !== undefined) {
       const reason = `only ${ready.size} of ${view.size} agents had its files after ${PREPARE_TIMEOUT_MS / 60_000} minutes`;
       const isLate = nowMs >= (this.#awaited?.sinceMs ?? nowMs) + PREPARE_TIMEOUT_MS;
       return isLate ? aborted({ cause: "unready", reason }, nowMs) : null;
@@ -170,8 +174,10 @@ export class Director {
     return { startAtMs, ...withAbsences(control, absent) };
   }
 
-  #attempt(run: RunRecord, phase: Phase, { ready }: Poll, nowMs: number): Change {
-    const member = this.first(run, (id) => ready.has(id));
+  #attempt(run: RunRecord, phase: Phase, { ready, zoneOf }: Poll, nowMs: number): Change {
+    // An agent of a zone without a weight may have no route to the target, so it is the last choice.
+    const hasWeight = (id: MemberId): boolean => run.spec.plan.zones?.some(({ name }) => name === zoneOf(id)) ?? true;
+    const member = this.first(run, (id) => ready.has(id) && hasWeight(id)) ?? this.first(run, (id) => ready.has(id));
     const attempt = (run.control[phase]?.attempt ?? 0) + 1;
     return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
   }

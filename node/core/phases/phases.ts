@@ -8,6 +8,7 @@ import type { In } from "../events.ts";
 import type { Bitset, Frame } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
@@ -21,7 +22,11 @@ import { aborted, Director, type Poll } from "./director.ts";
 import { Logs } from "./logs.ts";
 import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
-import { segmentsWithout } from "./shares.ts";
+import { segmentsWithout, isComputable } from "./shares.ts";
+import { ZoneReport } from "./zone-report.ts";
+
+/** The arrival of a member's record is no event here, so a share that waits for one is computed again at this interval. */
+const RECORD_POLL_MS = 50;
 
 export interface Deps {
   readonly self: MemberId;
@@ -40,6 +45,7 @@ export interface Deps {
 
 interface Tracked {
   readonly report: OwnReport;
+  readonly zoneReport: ZoneReport;
   readonly logs: Logs;
   readonly director: Director;
   /** This is null before the run is prepared here, and after its files were released. */
@@ -50,6 +56,7 @@ export class Phases {
   readonly #deps: Deps;
   readonly #tracked = new Map<RunId, Tracked>();
   #nextMs = Number.POSITIVE_INFINITY;
+  #reassignAtMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -99,9 +106,10 @@ export class Phases {
   /** Stores a snapshot of this agent's engine as its newest report. */
   report(run: RunRecord, snapshot: Snapshot, nowMs: number): void {
     const subscribes = requestsOf(run.spec.plan).some(({ step }) => step.method === "SUBSCRIBE");
+    const { report, logs, director, zoneReport } = this.#track(run.spec.id);
+    zoneReport.noteEmptyZones(run, nowMs);
     if (!needsPreparation(run.spec) && run.spec.plan.observe === undefined && !subscribes)
-      return this.#deps.results.own(snapshot);
-    const { report, logs, director } = this.#track(run.spec.id);
+      return this.#deps.results.own(zoneReport.addTo(snapshot, run));
     if (snapshot.done) {
       logs.flush(nowMs);
       director.hurry(nowMs);
@@ -132,10 +140,15 @@ export class Phases {
   /** Returns this agent's share of a run, or null while it is not ready. */
   segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
     const { self, membership } = this.#deps;
-    if (!needsPreparation(run.spec)) return membership.agreement.segments();
+    const { agreement, members } = membership;
+    const zoning = zoningOf(run.spec, members);
+    if (zoning !== undefined && !agreement.steps().every((step) => isComputable(step, zoning)))
+      this.#reassignAtMs = Math.min(this.#reassignAtMs, nowMs + RECORD_POLL_MS);
+    if (!needsPreparation(run.spec))
+      return segmentsWithout([], self, Number.NEGATIVE_INFINITY, agreement, nowMs, zoning);
     const participant = this.#tracked.get(run.spec.id)?.participant;
     if (participant?.isReady !== true || participant.planHash !== run.spec.planHash) return null;
-    return segmentsWithout(run.control.absences ?? [], self, participant.readyFromMs(run), membership.agreement, nowMs);
+    return segmentsWithout(run.control.absences ?? [], self, participant.readyFromMs(run), agreement, nowMs, zoning);
   }
 
   /** Returns whether this agent is the one that scrapes the target now: the first in hash order that has a share. */
@@ -152,6 +165,10 @@ export class Phases {
   turn(nowMs: number): void {
     const { runs } = this.#deps;
     this.#nextMs = Number.POSITIVE_INFINITY;
+    if (nowMs >= this.#reassignAtMs) {
+      this.#reassignAtMs = Number.POSITIVE_INFINITY;
+      this.#deps.reassign();
+    }
     for (const run of runs.all()) {
       const { id, planHash } = run.spec;
       const known = this.#tracked.get(id)?.participant ?? null;
@@ -164,7 +181,7 @@ export class Phases {
   }
 
   nextMs(): number {
-    return this.#nextMs;
+    return Math.min(this.#nextMs, this.#reassignAtMs);
   }
 
   /** Lets the director act on any finished gather of its run, since each one tells who is ready. */
@@ -181,6 +198,7 @@ export class Phases {
       ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
       isDrained: summary.phase === "teardown",
+      zoneOf: (id) => membership.members.get(id)?.zone,
     };
     const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);
     if (change === null) return;
@@ -197,6 +215,7 @@ export class Phases {
     const { self, out, membership, startLeadMs } = this.#deps;
     const tracked = this.#tracked.get(run) ?? {
       report: new OwnReport(self),
+      zoneReport: new ZoneReport(membership),
       logs: new Logs(self, run, out),
       director: new Director(() => membership.agreement, startLeadMs),
       participant: null,
@@ -206,8 +225,9 @@ export class Phases {
   }
 
   #report(run: RunRecord): void {
-    const { report, participant } = this.#track(run.spec.id);
-    this.#deps.results.own(report.next(run, participant?.isReady ?? !needsPreparation(run.spec)));
+    const { report, participant, zoneReport } = this.#track(run.spec.id);
+    const snapshot = report.next(run, participant?.isReady ?? !needsPreparation(run.spec));
+    this.#deps.results.own(zoneReport.addTo(snapshot, run));
   }
 
   #takePart(run: RunRecord, nowMs: number): void {

@@ -1,11 +1,12 @@
-// Computes this agent's share of a run from which some members are absent. The other members divide the whole circle
-// by their weights. All of them know the same views and the same absences, so every arrival still has one owner.
+// Computes this agent's share of a run that has zones, or from which some members are absent. All members know the same
+// views, zones and absences, so every arrival still has one owner.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
-import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
-import { type StripeIn, stripeOfShare } from "../agreement/lease/share.ts";
+import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
 import { PAST_SHARES_MS } from "../limits.ts";
+import { groupsIn, knowsZones, stripesIn, type Zoning } from "../membership/run-stripes.ts";
 import type { Absence, MemberId } from "../records.ts";
 import type { AgreedView } from "../view/view.ts";
 
@@ -18,10 +19,11 @@ export function segmentsWithout(
   readyFromMs: number,
   agreement: Pick<Agreement, "segments" | "steps">,
   nowMs: number,
+  zoning?: Zoning,
 ): Segment[] {
   const plain = agreement.segments();
   const firstMs = Math.max(plain[0]!.fromMs, nowMs - PAST_SHARES_MS);
-  if (absences.length === 0 && readyFromMs <= firstMs) return plain;
+  if (absences.length === 0 && readyFromMs <= firstMs && zoning === undefined) return plain;
   const steps = agreement.steps();
   const instants = [
     readyFromMs,
@@ -34,17 +36,24 @@ export function segmentsWithout(
     const absent = new Set(
       absences.filter((one) => one.fromMs <= fromMs && fromMs < one.untilMs).map((one) => one.member),
     );
-    const stripe = fromMs < readyFromMs ? EMPTY_STRIPE : stripeOfShare(self, step, stripesWithout(absent));
+    const hasShare = fromMs >= readyFromMs && isComputable(step, zoning);
+    const stripe = hasShare ? stripeOfShare(self, step, stripesWithout(absent, zoning)) : EMPTY_STRIPE;
     const last = segments.at(-1)?.stripe;
     if (stripe.low !== last?.low || stripe.width !== last.width) segments.push({ fromMs, stripe });
   }
   return segments;
 }
 
-function stripesWithout(absent: ReadonlySet<MemberId>): StripeIn {
+/** Returns false while the zone of any member is unknown, because a guess could give an arrival two owners. */
+export function isComputable({ view, followed, holders }: Share, zoning?: Zoning): boolean {
+  const views = new Set([view, followed, ...holders.map((holder) => holder.view)]);
+  return views.values().every((one) => one === null || knowsZones(one, zoning));
+}
+
+function stripesWithout(absent: ReadonlySet<MemberId>, zoning?: Zoning): StripeIn {
   const byView = new Map<AgreedView, readonly Stripe[]>();
   return (view, member) => {
-    if (!byView.has(view)) byView.set(view, cut(view.members.map(({ id, weight }) => (absent.has(id) ? 0 : weight))));
+    if (!byView.has(view)) byView.set(view, stripesIn(view, groupsIn(view, absent, zoning)));
     return byView.get(view)![view.positionOf(member)] ?? EMPTY_STRIPE;
   };
 }

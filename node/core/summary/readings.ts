@@ -163,8 +163,21 @@ export class Readings {
     return isPartial && this.read(metric, tags) !== null ? metric : internal;
   }
 
-  /** Returns the sum of a metric's series that have the tags, or null if they hold no data. */
+  /**
+   * Returns the sum of a metric's series that have the tags, or null if they hold no data. The tag `zone` means the zone of
+   * the agents, unless the test's own tag of that name selects something.
+   */
   read(metric: string, tags: Tags = {}): Reading | null {
+    return this.#readTagged(metric, tags) ?? (Object.hasOwn(tags, "zone") ? this.ofZone(metric, tags) : null);
+  }
+
+  /** Returns the sum of what the agents of the zone in `tags` have reported for a selector (zones.ts). */
+  ofZone(metric: string, tags: Tags): Reading | null {
+    const key = zoneKeyOf(metric, tags);
+    return this.#once(key.metric, this.tableOf(key.metric).select({ selector: tagOf(key, "selector") }), sumOf);
+  }
+
+  #readTagged(metric: string, tags: Tags): Reading | null {
     const presented = REQUEST_METRICS.get(metric);
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
     const isOfIterations = this.#tagsTrafficByIteration && (metric === "data_sent" || metric === "data_received");
@@ -211,6 +224,11 @@ export class Readings {
     }
     return known.get(metric)!;
   }
+}
+
+export function zoneKeyOf(metric: string, tags: Tags): SeriesKey {
+  const selector = JSON.stringify(reservedTags(tags).flatMap(({ name, value }) => [name, value]));
+  return { metric: `${INTERNAL_PREFIX}zone.${metric}`, tags: reservedTags({ selector }) };
 }
 
 /** gRPC calls and messages count as ordinary requests, but a metric that protocols claim counts only theirs. */

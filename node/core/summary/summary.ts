@@ -54,6 +54,7 @@ import { countOf } from "./readings.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
+import { zonesOf } from "./zones.ts";
 
 /** The fraction of due arrivals (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
 const BOTTLENECK_DROPPED = 0.001;
@@ -109,9 +110,7 @@ export function summarise(
     evaluateThreshold(threshold, { merged, seconds, reportedFraction }),
   );
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
-  const iterations = Object.values(scenarios)
-    .map((entry) => entry.iterations)
-    .reduce(addCounts, noCounts());
+  const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // The last interval of a run without an end is complete only when the run is.
   const complete = Math.min(completeIntervals(run, clock, askedAtMs), LAST_INTERVAL + Number(isFinal(clock)));
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
@@ -143,6 +142,7 @@ export function summarise(
     metrics: metricsOf(merged, plan, seconds),
     scenarios,
     ...breakdownOf(merged),
+    ...zonesOf(plan, merged.readings, takingPart(members, clock), isFinal(clock) ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status),
@@ -326,7 +326,7 @@ function agentsOf(
   isClosed: boolean,
   nowMs: number,
 ): Summary["agents"] {
-  const taking = clock.elapsedMs > 0 ? members.during(clock.startAtMs, clock.startAtMs + clock.elapsedMs) : [];
+  const taking = takingPart(members, clock);
   const planned = new Set([...taking.map((member) => member.id), ...reported]);
   const isLost = (member: MemberRecord): boolean =>
     (member.state === "lost" && member.untilMs < clock.endAtMs) ||
@@ -338,6 +338,10 @@ function agentsOf(
     lost: taking.filter(isLost).length + [...reported].filter(isForgotten).length,
     coverage: planned.size === 0 ? 1 : round(reported.size / planned.size),
   };
+}
+
+function takingPart(members: Members, { startAtMs, elapsedMs }: Clock): MemberRecord[] {
+  return elapsedMs > 0 ? members.during(startAtMs, startAtMs + elapsedMs) : [];
 }
 
 function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["agents"], "shortOfCpu"> {

@@ -1,6 +1,6 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { INTERNAL_PREFIX, SCRAPES } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, SCRAPES, type Counter } from "../../metrics/series/series.ts";
 import { sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
 import { OBSERVED_METRICS } from "../../plan/syntax/thresholds.ts";
@@ -93,6 +93,7 @@ const OUTCOME_TAGS = ["status", "expected_response", "check"];
  * its tags. They are also those of its scenario and step, because a tag may take its value from a response.
  */
 function isUnanswered({ metric, tags }: Threshold, readings: Readings): boolean {
+  if (tags["zone"] !== undefined && zoneHasNoResponses(tags["zone"], readings)) return true;
   const only = (isKept: (name: string) => boolean): Tags =>
     Object.fromEntries(Object.entries(tags).filter(([name]) => isKept(name)));
   return [only((name) => !OUTCOME_TAGS.includes(name)), only((name) => name === "scenario" || name === "name")].some(
@@ -105,6 +106,12 @@ function hasNoResponses(series: RequestSeries): boolean {
   if (series.some(({ waiting }) => waiting.index.length > 0)) return false;
   const count = countOf(series, "count");
   return count + countOf(series, "unanswered") > 0 && count === countOf(series, "failed");
+}
+
+function zoneHasNoResponses(zone: string, readings: Readings): boolean {
+  const read = (field: string): Reading | null => readings.ofZone(INTERNAL_PREFIX + field, { zone });
+  const count = (field: string): number => (read(field) as Counter | null)?.sum ?? 0;
+  return read("waiting") === null && count("count") + count("unanswered") > 0 && count("count") === count("failed");
 }
 
 /** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */

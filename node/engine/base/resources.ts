@@ -12,9 +12,16 @@ export interface RunInputs {
   readonly setupData: string | null;
   /** If true, the threads hand on every sample besides their results. */
   readonly hasSamples?: boolean;
+  /** The zone of this agent. It is empty or absent if the agent has none. */
+  readonly zone?: string;
 }
 
 export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };
+
+/** Returns the variables that tell the code of a test where it runs. */
+export function agentVariables({ zone }: Pick<RunInputs, "zone">): Record<string, string> {
+  return zone ? { LOADSWARM_ZONE: zone } : {};
+}
 
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error";

@@ -84,10 +84,18 @@ export const PYTHON = option(
   "Python for locustfiles (default: the active virtual environment, that of locust, or python3)",
 );
 
+export const ZONES = flag(
+  "zones",
+  "string",
+  "ZONE=WEIGHT,…",
+  "divide the load among the agents' zones, as in eu=70,us=30",
+);
+
 export const INPUTS = [
   TARGET,
   TARGET_URL,
   ENV,
+  ZONES,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
@@ -130,4 +138,7 @@ export const SCRIPT_OUTPUTS = [
 export const SOURCE = [...LOAD, ...URL_LOAD, ...REQUEST, ...INPUTS, ...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS] as const;
 
 /** A command may accept only some of the options. */
-export type SourceValues = Partial<Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS] }>>;
+export type SourceValues = Partial<Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS] }>> & {
+  /** Asks for the zones of the agents that will run the test. It is absent if the command knows no swarm. */
+  readonly swarmZones?: () => Promise<readonly string[]>;
+};

@@ -24,7 +24,7 @@ const { existsSync } = fs;
 fs.existsSync = (path) => process.permission.has("fs.read", resolve(String(path))) && existsSync(path);
 syncBuiltinESMExports();
 
-async function loadUpload({ contentType, scriptRefusal, python, results }: UploadJob): Promise<LoadedUpload> {
+async function loadUpload({ contentType, scriptRefusal, python, zones, results }: UploadJob): Promise<LoadedUpload> {
   const { source, values } = await unpack(process.stdin, contentType);
   const logged: Diagnostic[] = [];
   const onLog = ({ level, text }: LogLine): void => {
@@ -32,7 +32,8 @@ async function loadUpload({ contentType, scriptRefusal, python, results }: Uploa
   };
   const refusal = scriptRefusal === null ? null : `this agent takes no uploaded script: ${scriptRefusal}`;
   const notUploaded = new LoadswarmError("PLAN_UNREADABLE", `${source} refers to a file that was not uploaded`, "");
-  const result = await load(source, { ...values, python }, { origin: "upload", scriptRefusal: refusal, onLog }).catch(
+  const options = { ...values, python, swarmZones: async () => zones };
+  const result = await load(source, options, { origin: "upload", scriptRefusal: refusal, onLog }).catch(
     (error: NodeJS.ErrnoException) => Promise.reject(error.code === "ERR_ACCESS_DENIED" ? notUploaded : error),
   );
   const listed = (wanted: Diagnostic["severity"]): Diagnostic[] =>

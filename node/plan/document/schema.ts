@@ -10,6 +10,7 @@ import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
+import { ZONES } from "../schema/zones.ts";
 import { isMap } from "../syntax/is-map.ts";
 import {
   type Schema,
@@ -113,6 +114,7 @@ export const KEYS = {
         "share, so the planned rate may be exceeded. Default: `stop`.",
     ),
   ),
+  zones: optional(ZONES),
   precision: optional(
     leaf(
       readMatch(/^(normal|high)$/, "normal or high"),
@@ -173,13 +175,14 @@ export const KEYS = {
 
 export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
-const { name, start, onMinority, precision, tls, proxy, proxies, hosts, thresholds } = KEYS;
+const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, thresholds } = KEYS;
 
 /** A command makes such a plan from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   name,
   start,
   onMinority,
+  zones,
   precision,
   tls,
   proxy,

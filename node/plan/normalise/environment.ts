@@ -29,6 +29,7 @@ const OF_PLAN = [
   "target",
   "start",
   "onMinority",
+  "zones",
   "precision",
   "tls",
   "proxy",

@@ -7,6 +7,7 @@ import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.t
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
+import { readZones } from "../schema/zones.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isForever } from "../syntax/forever.ts";
@@ -65,6 +66,7 @@ export function normalise(
   // The schema reads a list as a map of its indexes, which would give a plan without any load.
   if (Array.isArray(document["scenarios"]) && document["scenarios"].length > 0)
     problems.push({ path: ["scenarios"], message: "must be a map from names to scenarios, but is a list" });
+  const zones = isValid(["zones"]) ? readZones(document["zones"], problems) : undefined;
   const context: PlanContext = {
     targets,
     fields: knownFields(data, isValid),
@@ -90,18 +92,16 @@ export function normalise(
     data,
     names: context.names,
     declared: declaredMetrics(document),
+    zones,
     hasSteps,
   };
   const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
-  const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
   const plan: Plan = {
     kind: tool.kind,
     name: typeof document["name"] === "string" ? document["name"] : "",
     targets: targets ?? [],
-    start: {
-      minAgents: (start["minAgents"] as number | undefined) ?? DEFAULTS.minAgents,
-      delayMs: ms(start["delay"], DEFAULTS.delayMs),
-    },
+    start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
+    ...(zones && { zones }),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: settings.script?.options["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -115,6 +115,10 @@ export function normalise(
   };
   checkUniqueRows(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+function startOf({ minAgents, delay }: Values): Plan["start"] {
+  return { minAgents: (minAgents as number | undefined) ?? DEFAULTS.minAgents, delayMs: ms(delay, DEFAULTS.delayMs) };
 }
 
 function truncating(scenario: Scenario): Scenario {

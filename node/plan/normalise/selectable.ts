@@ -6,6 +6,7 @@ import { type PlannedRequest, type Tags, allRequestsOf, builtInTags, scenarioTag
 import { GRPC_CODES } from "../schema/grpc-codes.ts";
 import { BUILT_IN_TAGS } from "../schema/tags.ts";
 import { stepsIn } from "../steps.ts";
+import { LEDGER_METRICS } from "../syntax/ledger.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { didYouMean } from "../syntax/suggest.ts";
@@ -21,6 +22,7 @@ export interface KnownSteps {
   readonly phases: Pick<Plan, "setup" | "teardown">;
   readonly data: Readonly<Record<string, DataTable>>;
   readonly names: StepNames;
+  readonly zones?: Plan["zones"] | undefined;
 }
 
 /** These are the steps that the tags so far have selected, and how an error message refers to them. */
@@ -68,8 +70,14 @@ export class Selectable {
     return this.#written.get(tag)?.has(tag === "name" ? this.#known.names.resolve(value) : value) === true;
   }
 
+  /** Returns true if a selector means the zone of the agents. A plan's own tag of that name takes precedence. */
+  selectsAgents(tags: Tags): boolean {
+    return Object.hasOwn(tags, "zone") && !this.#written.has("zone");
+  }
+
   /** Returns the selector's tags with the names of a step and a check as results list them, or why nothing matches. */
   resolve({ metric, tags }: Selector): Read<Tags> {
+    if (this.selectsAgents(tags)) return this.#selectZone(metric, tags);
     const { scenarioNames, scenarios, phases, names } = this.#known;
     const { scenario, name, check } = tags;
     const isPhase = (scenario === "setup" || scenario === "teardown") && phases[scenario] !== undefined;
@@ -94,6 +102,17 @@ export class Selectable {
     if (check === undefined) return good(resolved);
     const found = findCheck(check, selection.value);
     return found.ok ? good({ ...resolved, check: found.value }) : found;
+  }
+
+  #selectZone(metric: string, tags: Tags): Read<Tags> {
+    const { zone = "", ...others } = tags;
+    if (Object.hasOwn(LEDGER_METRICS, metric))
+      return bad(`${metric} compares the messages of all agents, so it is not counted by zone`);
+    const weighted = this.#known.zones?.map(({ name }) => name);
+    if (weighted?.includes(zone) === false && this.#known.scenarios !== null)
+      return bad(`selects zone:${zone}, which has no weight under zones${hintFor(zone, new Set(weighted))}`);
+    const resolved = this.resolve({ metric, tags: others });
+    return resolved.ok ? good({ ...tags, ...resolved.value }) : resolved;
   }
 
   #unknownTag(tag: string): string {

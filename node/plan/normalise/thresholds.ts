@@ -38,9 +38,10 @@ export function readThresholds(
     if (!selector.ok || !Array.isArray(list)) continue;
     selectors.set(text, selector.value);
     const resolved = tags.ok ? { ...selector.value, tags: tags.value } : selector.value;
+    const selectsAgents = known.hasSteps && selectable.selectsAgents(resolved.tags);
     for (const [i, item] of list.entries()) {
       const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], declared, problems) : null;
-      if (threshold !== null) thresholds.push(threshold);
+      if (threshold !== null) thresholds.push(selectsAgents ? { ...threshold, selectsAgents } : threshold);
     }
   }
   return { thresholds, selectors };

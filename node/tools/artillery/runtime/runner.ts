@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Phase, PhaseResult } from "../../../engine/base/resources.ts";
+import { type Phase, type PhaseResult, agentVariables } from "../../../engine/base/resources.ts";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
@@ -154,7 +154,7 @@ class Contexts {
   #commonVariables(): Loose {
     const { test, resources } = this.#scope;
     const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;
-    Object.assign(test.env, env);
+    Object.assign(test.env, env, agentVariables(resources));
     return { ...test.bundle.variables, $env: test.env, $processEnvironment: test.env, ...vars };
   }
 

@@ -3,7 +3,7 @@
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
 import { describeRefusal } from "../../../engine/base/guard.ts";
 import { type Network, networkOf } from "../../../engine/base/network.ts";
-import type { RunResources } from "../../../engine/base/resources.ts";
+import { type RunResources, agentVariables } from "../../../engine/base/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
@@ -36,7 +36,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
   const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
   const files = { read, list: () => Object.keys(resources.files) };
-  const env = { ...plan.script!.env };
+  const env = { ...plan.script!.env, ...agentVariables(resources) };
   return { bundle, env, files, processor: new Processor(bundle.processor, { env, files, log: resources.log, fetch }) };
 }
 

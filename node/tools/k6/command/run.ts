@@ -45,8 +45,8 @@ export async function run(source: string, settings: Settings, destination: Desti
   const io: Io = { ...bare, env: environmentOf(settings, forLoader.k6.features, env), onScriptLog: log.onLog };
   const adaptation: Adaptation = {
     usesK6Names: true,
-    async load(): Promise<Loaded> {
-      const options = { ...destination.values, ...forLoader };
+    async load(swarm): Promise<Loaded> {
+      const options = { ...destination.values, ...swarm, ...forLoader };
       const result = await load(source, options, {
         kind: "k6",
         env: bare.env,

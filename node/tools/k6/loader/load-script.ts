@@ -18,6 +18,7 @@ import type { ScriptFlags } from "../flags.ts";
 import type { UnpackedArchive } from "./archive.ts";
 import type { CompiledScript } from "./compile/compile.ts";
 import type { FetchUrl } from "./compile/imports.ts";
+import { type Distribution, distributionIn } from "./distribution.ts";
 import type { InitOutput } from "./init-job.ts";
 import { initialise } from "./initialise.ts";
 import { OpenedFiles } from "./opened-files.ts";
@@ -27,6 +28,7 @@ import { OptionError } from "./options/values.ts";
 
 export interface LoadedScript extends LoadedPlan {
   readonly hasHandleSummary: boolean;
+  readonly distribution: Distribution | null;
   /** The custom metrics whose values are milliseconds. */
   readonly timeMetrics: readonly string[];
 }
@@ -73,7 +75,13 @@ export async function loadScript(
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (computesNames) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
-    const options = combineOptions(sources, warnOf);
+    // An option with a distribution may have an effect, so it must not get the usual warning.
+    const distribution = distributionIn(sources.exported);
+    const others = Object.entries(sources.exported).filter(([option]) => option !== distribution?.option);
+    const options = combineOptions(
+      distribution ? { ...sources, exported: Object.fromEntries(others) } : sources,
+      warnOf,
+    );
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
     const parts = { name, bundle, env, options, functions, metrics, opened: opened.contents, levelTwo };
@@ -87,6 +95,7 @@ export async function loadScript(
     return {
       ...loaded,
       files: archive === undefined ? [...files, ...opened.paths] : [],
+      distribution,
       hasHandleSummary: functions.includes("handleSummary"),
       timeMetrics,
     };

@@ -7,6 +7,7 @@ import type { Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { FOREVER_MS, isForever } from "../../../plan/syntax/forever.ts";
 import type { ScriptFlags } from "../flags.ts";
+import { zonesOf } from "./distribution.ts";
 import { loadScript } from "./load-script.ts";
 import { scriptIn } from "./script-input.ts";
 
@@ -34,5 +35,9 @@ export const read: Reader = async (input, context) => {
   const warning =
     isOurs || isEndless ? overrideLoad(document, loaded.plan, file, isOurs ? options : { duration: FOREVER_MS }) : null;
   if (warning !== null) context.warn(warning);
+  const { distribution } = loaded;
+  const zones =
+    distribution === null || typeof options.zones === "string" ? null : await zonesOf(distribution, file, context);
+  if (zones !== null) document["zones"] = zones;
   return { loaded, document };
 };

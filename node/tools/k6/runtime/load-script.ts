@@ -1,6 +1,6 @@
 // Loads the script of a plan from the files of its run.
 
-import { NO_INPUTS, type RunResources } from "../../../engine/base/resources.ts";
+import { NO_INPUTS, type RunResources, agentVariables } from "../../../engine/base/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Bundle } from "./contract.ts";
 import { Script } from "./vu/script.ts";
@@ -17,7 +17,8 @@ export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Sc
 }
 
 function load(plan: Plan, resources: RunResources): Script {
-  const { bundle, env, options } = plan.script!;
+  const { bundle, options } = plan.script!;
+  const env = { ...plan.script!.env, ...agentVariables(resources) };
   const readFile = (path: string): Uint8Array => {
     if (Object.hasOwn(resources.files, path)) return new Uint8Array(resources.files[path]!);
     throw new Error(

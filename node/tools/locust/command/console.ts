@@ -15,6 +15,7 @@ import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import { LOAD } from "../../../loader/options/source-options.ts";
 import { parseOption } from "../../../loader/options/spec.ts";
+import { parseZones } from "../../../loader/options/zones.ts";
 import { startingWith } from "../../../loader/overrides.ts";
 import { isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
@@ -45,11 +46,12 @@ export async function serveConsole(
   const start = (filled: FilledLocustForm) =>
     runs.start(() => load(started, filledIn(settings, filled, form), values, io));
   const served = { api: `127.0.0.1:${options.web_port ?? DEFAULT_PORT}`, locustForm: { form, start } };
+  const localZones = Object.keys(values.zones === null ? {} : parseZones(values.zones));
   const quitting = Promise.withResolvers<void>();
   const undo = io.onInterrupt(() => quitting.resolve());
   try {
     await withLocalSwarm(
-      { ...values, "allow-target": allowed, served, python: findPython(values.python, io.env) },
+      { ...values, "allow-target": allowed, served, localZones, python: findPython(values.python, io.env) },
       true,
       io,
       async (swarm) => {

@@ -6,8 +6,8 @@ import { struct } from "../../../plan/syntax/schema-kit.ts";
 import { readLocust } from "./normalise.ts";
 import { LOCUST } from "./schema.ts";
 
-const { name, target, start, onMinority, observe, files, thresholds, env, $schema } = KEYS;
-const keys = { name, target, start, onMinority, locust: LOCUST, observe, files, thresholds, env, $schema };
+const { name, target, start, onMinority, zones, observe, files, thresholds, env, $schema } = KEYS;
+const keys = { name, target, start, onMinority, zones, locust: LOCUST, observe, files, thresholds, env, $schema };
 
 export const format: Format = {
   schema: struct("A plan that runs a locustfile.", keys),

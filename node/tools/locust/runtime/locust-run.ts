@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../../common/printable.ts";
 import type { PythonSettings } from "../../../engine/base/find-python.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import { type RunInputs, agentVariables } from "../../../engine/base/resources.ts";
 import type { ChildOptions } from "../../../engine/child/child-run.ts";
 import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
 import type { Command, OnOutput } from "../../../engine/child/process.ts";
@@ -44,14 +44,19 @@ export class LocustRun implements ChildTest {
   readonly #kept = new Map<number, unknown>();
   #isSharing = false;
 
-  constructor(run: string, plan: Plan, { files }: RunInputs, options: LocustRunOptions) {
+  constructor(run: string, plan: Plan, inputs: RunInputs, options: LocustRunOptions) {
     const { python, workers } = options;
-    const { cwd, env, settings, shown, remove } = createWorkspace(plan, files, python);
+    const { cwd, env, settings, shown, remove } = createWorkspace(plan, inputs.files, python);
     [this.#run, this.#plan, this.#options, this.#settings] = [run, plan, options, settings];
     [this.shown, this.remove] = [shown, remove];
     this.#schedule = new UserSchedule(plan);
     this.metered = this.#schedule.metered;
-    this.command = pythonCommand({ python: python.path, module: "worker", cwd, env });
+    this.command = pythonCommand({
+      python: python.path,
+      module: "worker",
+      cwd,
+      env: { ...env, ...agentVariables(inputs) },
+    });
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
     // The one process of a local run stands for Locust itself, and people pipe the reports that they print.

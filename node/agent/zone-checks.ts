@@ -1,0 +1,59 @@
+// Tells the publisher of a plan where its zones do not fit the swarm's.
+
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
+import { ZONES_LEVEL } from "../core/summary/zones.ts";
+import { StripeWalk } from "../plan/schedule/stripe.ts";
+import { plannedVus } from "../plan/schedule/vu-ids.ts";
+import { stripesOfZones } from "../plan/schedule/zone-stripes.ts";
+import type { Plan } from "../plan/types.ts";
+import { missingZones, missingZonesText } from "../plan/zones.ts";
+import { firstOf } from "./refusals.ts";
+
+type Members = readonly { readonly name: string; readonly zone: string; readonly protocolLevel: number }[];
+
+const diagnostic = (message: string): PlanDiagnostic => ({ path: "zones", line: 1, column: 1, message });
+
+export function zonesRefusal(missing: readonly string[], members: Members): PlanDiagnostic {
+  return diagnostic(
+    missingZonesText(
+      missing,
+      members.map(({ zone }) => zone),
+    ),
+  );
+}
+
+export function zoneWarnings(plan: Plan, members: Members): PlanDiagnostic[] {
+  const zones = members.map(({ zone }) => zone);
+  const missing = missingZones(plan, zones);
+  const waiting = missing.length > 0 ? [`the run waits while ${missingZonesText(missing, zones)}`] : [];
+  return [...waiting, ...withoutVus(plan), ...ofThresholds(plan, members)].map(diagnostic);
+}
+
+/** A VU and a connection are never divided, so a light zone may get none of a few. */
+function withoutVus(plan: Plan): string[] {
+  return plan.scenarios.flatMap(({ name, executor }) => {
+    const [count = 0, noun] =
+      "curve" in executor ? [executor.connections, "connections"] : [plannedVus(executor), "VUs"];
+    return [...stripesOfZones(plan)]
+      .filter(([, stripe]) => count > 0 && new StripeWalk(stripe).seek(0) >= count)
+      .map(([zone]) => `the zone ${zone} gets none of the ${count} ${noun} of the scenario ${name}; use more ${noun}`);
+  });
+}
+
+/** Code may set a tag `zone` of its own while it runs, so its thresholds cannot be refused. */
+function ofThresholds(plan: Plan, members: Members): string[] {
+  const zones = members.map(({ zone }) => zone);
+  if (zones.every((zone) => zone === "")) return [];
+  const selected = new Set(
+    plan.thresholds.flatMap(({ selectsAgents, tags }) => (selectsAgents ? [] : (tags["zone"] ?? []))),
+  );
+  return [...selected].flatMap((zone) => {
+    const needsTag = `a threshold on {zone:${zone}} has data only if the test sets that tag, because`;
+    if (!zones.includes(zone)) return `${needsTag} ${missingZonesText([zone], zones)}`;
+    if (plan.zones?.every(({ name }) => name !== zone)) return `${needsTag} the zone has no weight`;
+    const older = members.filter((one) => one.zone === zone && one.protocolLevel < ZONES_LEVEL).map(({ name }) => name);
+    return older.length === 0
+      ? []
+      : `a threshold on {zone:${zone}} lacks the results of outdated agents; upgrade ${firstOf(older)}`;
+  });
+}

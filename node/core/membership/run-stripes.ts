@@ -1,0 +1,62 @@
+// Divides the circle among the members of a view for one run: by the plan's zones, and then by the members' weights.
+//
+// A view does not list zones. They come from the members' signed records, and an agent keeps its zone for as long as it
+// has its id, so all agents that have those records compute the same stripes.
+
+import { CIRCLE, cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { stripesOfZones } from "../../plan/schedule/zone-stripes.ts";
+import type { Zone } from "../../plan/types.ts";
+import type { ViewMember } from "../frame.ts";
+import type { MemberId, RunSpec } from "../records.ts";
+import { canRun, levelOf } from "../view/levels.ts";
+import type { AgreedView } from "../view/view.ts";
+import type { Members } from "./members.ts";
+
+const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
+
+/** The zones of a run and of its agents. */
+export interface Zoning {
+  readonly zones: readonly Zone[];
+  readonly stripes: ReadonlyMap<string, Stripe>;
+  /** Returns null while the member's record has not arrived. A member that is too old for the run has no zone. */
+  zoneOf(member: ViewMember): string | null;
+}
+
+export function zoningOf(spec: Pick<RunSpec, "plan" | "level">, members: Pick<Members, "get">): Zoning | undefined {
+  const { zones } = spec.plan;
+  const zoneOf = (member: ViewMember): string | null => {
+    if (!canRun(member, spec)) return "";
+    const record = members.get(member.id);
+    // A placeholder has no protocol level.
+    return record !== undefined && levelOf(record) === levelOf(member) ? record.zone : null;
+  };
+  return zones && { zones, stripes: stripesOfZones(spec.plan), zoneOf };
+}
+
+/** The members at these positions of a view share a part of the circle. Nobody owns it if there are none. */
+export interface Group {
+  readonly stripe: Stripe;
+  readonly positions: readonly number[];
+}
+
+/** Returns a group for each zone, in the order of the circle. Without zones, all members form one. */
+export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>, zoning?: Zoning): Group[] {
+  const present = [...members.keys()].filter((position) => !absent.has(members[position]!.id));
+  if (zoning === undefined) return [{ stripe: { low: 0, width: CIRCLE }, positions: present }];
+  const byZone = Map.groupBy(present, (position) => zoning.zoneOf(members[position]!));
+  return Array.from(zoning.stripes, ([zone, stripe]) => ({ stripe, positions: byZone.get(zone) ?? [] }));
+}
+
+/** Returns the stripe of each position of the view. */
+export function stripesIn({ members }: AgreedView, groups: readonly Group[]): Stripe[] {
+  const stripes = members.map(() => EMPTY_STRIPE);
+  for (const { stripe, positions } of groups) {
+    const weights = positions.map((position) => members[position]!.weight);
+    cut(weights, stripe).forEach((part, i) => (stripes[positions[i]!] = part));
+  }
+  return stripes;
+}
+
+export function knowsZones({ members }: AgreedView, zoning?: Zoning): boolean {
+  return zoning === undefined || members.every((member) => zoning.zoneOf(member) !== null);
+}

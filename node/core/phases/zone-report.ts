@@ -1,0 +1,39 @@
+// Adds what the summary needs about zones to this agent's reports on one run.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import { mergeSeries } from "../../metrics/series/merge.ts";
+import type { Membership } from "../membership/membership.ts";
+import { groupsIn, knowsZones, zoningOf } from "../membership/run-stripes.ts";
+import type { RunRecord } from "../records.ts";
+import { isActive } from "../runs/run-record.ts";
+import { emptyZoneSeries, zoneSeries } from "../summary/zones.ts";
+
+export class ZoneReport {
+  readonly #membership: Membership;
+  /** The records of members that were lost and have returned no longer show that their zone was empty meanwhile. */
+  readonly #emptyZones = new Set<string>();
+
+  constructor(membership: Membership) {
+    this.#membership = membership;
+  }
+
+  noteEmptyZones(run: RunRecord, nowMs: number): void {
+    const { agreement, members } = this.#membership;
+    const zoning = zoningOf(run.spec, members);
+    if (zoning === undefined || !isActive(run, nowMs) || nowMs < run.control.startAtMs!) return;
+    const view = agreement.followed(nowMs);
+    if (view === null || !knowsZones(view, zoning)) return;
+    groupsIn(view, new Set(), zoning).forEach(({ positions }, i) => {
+      if (positions.length === 0) this.#emptyZones.add(zoning.zones[i]!.name);
+    });
+  }
+
+  /** Returns the snapshot unchanged in a swarm in which no agent has a zone. */
+  addTo(snapshot: Snapshot, run: RunRecord): Snapshot {
+    if (!this.#membership.members.hasZones) return snapshot;
+    const { totals } = snapshot;
+    const own = zoneSeries(run, snapshot, this.#membership.own().zone);
+    const series = mergeSeries(totals.series ?? [], [...own, ...Array.from(this.#emptyZones, emptyZoneSeries)]);
+    return { ...snapshot, totals: { ...totals, series } };
+  }
+}

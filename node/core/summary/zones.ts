@@ -1,0 +1,90 @@
+// Computes the results by zone.
+//
+// A tag on every series would multiply their number by that of the zones, and would collide with a test's own tag `zone`.
+// So each agent reports its sums once more, in a few series that name its zone and that merge as exactly as all others.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import { type Counter, INTERNAL_PREFIX, type Series } from "../../metrics/series/series.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
+import type { Summary, ZoneSummary } from "../summary-type.ts";
+import { levelOf } from "../view/levels.ts";
+import { merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
+import { round, trendOf } from "./metrics.ts";
+import { countOf, type Reading, type Readings, sketchOf, zoneKeyOf } from "./readings.ts";
+import { compareText } from "./series-table.ts";
+import { sum } from "./sums.ts";
+
+/** From this protocol level on, an agent reports its results under its zone. */
+export const ZONES_LEVEL = 3;
+
+const COUNTS = ["count", "failed", "unanswered"] as const;
+const TRENDS = ["duration", "latency", "waiting"] as const;
+const EMPTY_ZONE = `${INTERNAL_PREFIX}empty`;
+
+/** Returns an agent's totals, and what the thresholds on its zone select from its results. */
+export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Snapshot, zone: string): Series[] {
+  const { readings } = merge(plan, [{ ...snapshot, points: [] }], NOTHING_ADDED_UP, control.stopReason);
+  const series = new Map<string, Series>();
+  const add = (metric: string, value: Reading | null, tags = {}): void => {
+    const key = zoneKeyOf(metric, { ...tags, zone });
+    if (value !== null) series.set(JSON.stringify(key), { ...key, value: unpacked(value) });
+  };
+  const { all } = readings.requests;
+  for (const field of COUNTS) add(INTERNAL_PREFIX + field, { type: "counter", sum: countOf(all, field) });
+  for (const field of TRENDS) add(INTERNAL_PREFIX + field, { type: "trend", sketch: sketchOf(all, field) });
+  for (const { metric, tags } of plan.thresholds) {
+    const { zone: selected, ...others } = tags;
+    if (selected !== zone) continue;
+    const source = readings.sourceOf(metric, tags);
+    add(source, readings.read(source, others), others);
+  }
+  return [...series.values()];
+}
+
+/** The packed form of a request's sketch is not that of a trend on the wire. */
+function unpacked(reading: Reading): Reading {
+  if (reading.type !== "trend") return reading;
+  const { index, count, sum, min, max } = reading.sketch;
+  return { type: "trend", sketch: { index, count, sum, min, max } };
+}
+
+/** Returns the series with which an agent reports that a view had no member in a zone. */
+export function emptyZoneSeries(zone: string): Series {
+  return { ...zoneKeyOf(EMPTY_ZONE, { zone }), value: { type: "counter", sum: 1 } };
+}
+
+/** `taking` are the members during the run. `finished` has those that saw it to its end, and is null until then. */
+export function zonesOf(
+  { zones = [] }: Plan,
+  readings: Readings,
+  taking: readonly MemberRecord[],
+  finished: ReadonlySet<MemberId> | null,
+): Pick<Summary, "zones"> {
+  const agents = Map.groupBy(taking, ({ zone }) => zone);
+  const weights = new Map(zones.map(({ name, weight }) => [name, weight]));
+  const names = [...new Set([...agents.keys(), ...weights.keys()])].sort(compareText);
+  // The requests of older agents would be missing from their zones. With weights they have sent none.
+  const isPartial = weights.size === 0 && taking.some((member) => levelOf(member) < ZONES_LEVEL);
+  if (names.length < 2 || isPartial) return {};
+  const rowOf = (zone: string): ZoneSummary => {
+    const own = agents.get(zone) ?? [];
+    const read = (field: string): Reading | null => readings.ofZone(INTERNAL_PREFIX + field, { zone });
+    const count = (field: string): number => (read(field) as Counter | null)?.sum ?? 0;
+    const trends = TRENDS.flatMap((field) => {
+      const reading = read(field);
+      return reading?.type === "trend" ? [[`http_req_${field}`, { type: "trend", ...trendOf(reading.sketch) }]] : [];
+    });
+    // No view removes the agents of a zone that took the quorum with it.
+    const isGone = finished !== null && taking.length > 0 && !own.some(({ id }) => finished.has(id));
+    const wasEmpty = weights.has(zone) && (isGone || readings.ofZone(EMPTY_ZONE, { zone }) !== null);
+    return {
+      agents: own.length,
+      ...(weights.size > 0 && { share: round((weights.get(zone) ?? 0) / sum([...weights.values()])) }),
+      requests: { total: count("count"), failed: count("failed") },
+      metrics: Object.fromEntries(trends),
+      ...(wasEmpty && { withoutAgents: true }),
+    };
+  };
+  return { zones: Object.fromEntries(names.map((zone) => [zone, rowOf(zone)])) };
+}

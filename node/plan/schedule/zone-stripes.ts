@@ -1,0 +1,37 @@
+// Gives each zone of a plan its part of the circle. That depends on no view, so load never moves between zones.
+
+import type { Plan } from "../types.ts";
+import { CIRCLE, cut, position, type Stripe } from "./stripe.ts";
+import { plannedVus } from "./vu-ids.ts";
+
+/** With more VUs, an error of two or three is not worth sorting their positions. */
+const MAX_ALIGNED_VUS = 10_000;
+
+const known = new WeakMap<Plan, ReadonlyMap<string, Stripe>>();
+
+/** Returns the stripes in the order of the plan's zones. */
+export function stripesOfZones(plan: Plan): ReadonlyMap<string, Stripe> {
+  return known.getOrInsertComputed(plan, ({ zones = [], scenarios }) => {
+    const proportional = cut(zones.map(({ weight }) => weight));
+    const counts = new Set(
+      scenarios.map(({ executor }) => ("curve" in executor ? (executor.connections ?? 0) : plannedVus(executor))),
+    );
+    // All scenarios use the same stripes, so these can fit only one number of VUs.
+    const stripes = counts.size === 1 ? alignedTo([...counts][0]!, proportional) : proportional;
+    return new Map(stripes.map((stripe, i) => [zones[i]!.name, stripe]));
+  });
+}
+
+/**
+ * The positions of a few VUs are not quite even, so 70/20/10 % of the circle may hold 70, 19 and 11 of 100. This moves each
+ * boundary just far enough for the counts to be right, unless a zone is too light for a VU.
+ */
+function alignedTo(vus: number, stripes: readonly Stripe[]): readonly Stripe[] {
+  const before = stripes.map(({ low }) => Math.round((vus * low) / CIRCLE));
+  if (vus > MAX_ALIGNED_VUS || new Set([...before, vus]).size <= stripes.length) return stripes;
+  const positions = Uint32Array.from({ length: vus }, (_, vu) => position(vu)).sort();
+  const lows = before.map((count, i) =>
+    Math.min(Math.max(stripes[i]!.low, (positions[count - 1] ?? -1) + 1), positions[count]!),
+  );
+  return lows.map((low, i) => ({ low, width: (lows[i + 1] ?? CIRCLE) - low }));
+}
