@@ -1,6 +1,6 @@
 // Makes TLS connections trust the authorities of the operating system, besides those that Node brings.
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -43,11 +43,12 @@ export function trustVariables(env: Environment): Record<string, string> {
 
 /** Returns those that Node lacks. As in Go and OpenSSL, a file that cannot be read adds none. */
 function certificatesInFiles(env: Environment): string[] {
-  const file = env["SSL_CERT_FILE"] || BUNDLES.find((path) => textOf(path) !== "");
+  const file = env["SSL_CERT_FILE"] || BUNDLES.find((path) => existsSync(path));
   const folders = (env["SSL_CERT_DIR"] ?? "").split(delimiter).filter((folder) => folder !== "");
   const paths = [...(file === undefined ? [] : [file]), ...folders.flatMap(filesIn)];
-  const all = paths.flatMap((path) => textOf(path).match(CERTIFICATE) ?? []);
-  return without(all, process.getBuiltinModule("node:tls").rootCertificates);
+  const seen = new Set<string>();
+  const all = new Set(paths.flatMap((path) => textOf(path, seen).match(CERTIFICATE) ?? []));
+  return without([...all], process.getBuiltinModule("node:tls").rootCertificates);
 }
 
 /** Also removes repetitions. Two texts of one certificate differ only in where their lines end. */
@@ -66,10 +67,15 @@ function filesIn(folder: string): string[] {
   }
 }
 
-function textOf(path: string): string {
+/** A folder of authorities has several links to each file, which is read only once. */
+function textOf(path: string, seen: Set<string>): string {
   try {
+    const stats = statSync(path, { bigint: true });
+    const id = stats.ino === 0n ? path : `${stats.dev}:${stats.ino}`;
+    if (seen.has(id)) return "";
+    seen.add(id);
     // Reading a pipe or a device might never end.
-    return statSync(path).isFile() ? readFileSync(path, "latin1") : "";
+    return stats.isFile() ? readFileSync(path, "utf8") : "";
   } catch {
     return "";
   }
