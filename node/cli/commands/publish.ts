@@ -15,7 +15,6 @@ import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
-import { warn } from "../warnings.ts";
 
 /**
  * An idempotency key must survive an HTTP header unchanged. HTTP trims outer spaces, and clients differ beyond ASCII.
@@ -33,7 +32,7 @@ export async function command(
   const swarmZones = () => zonesOfSwarm(values, io);
   const plan = await (adaptation.load?.({ swarmZones }) ?? loadSource(source, { ...values, swarmZones }, io));
   if (values.out.length > 0 && values.detach)
-    warn("--out has no effect with --detach, because the command that follows a run writes its outputs", io);
+    throw new LoadswarmError("USAGE", "--out cannot be used with --detach", "Follow the run to write it.");
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
   checkKey(key);

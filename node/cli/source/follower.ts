@@ -1,5 +1,6 @@
 // Makes the follower of a run that `run` or `publish` is about to start, with the outputs of `--out` if it has any.
 
+import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { toolOf } from "../../tools/table.ts";
@@ -16,7 +17,7 @@ export async function followerOf<L extends LoadedPlan>(
 ): Promise<Follower & { loaded: L }> {
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
   if (choice.out.length > 0 && (follow === undefined || !toolOf(loaded.plan).isScript))
-    warn("--out has no effect, because only k6 scripts have its outputs", io);
+    throw new LoadswarmError("USAGE", "--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");
   if (follow !== undefined) return follow(loaded, choice, options, io);
   return { loaded, ...(await follower(options, io)) };
 }

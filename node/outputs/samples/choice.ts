@@ -69,16 +69,12 @@ export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[]
  * Returns the values that make local agents push, to put over those of the command. It is empty unless an output asks for that.
  * @throws LoadswarmError USAGE for an unknown output, CONFIG_INVALID for a bad variable
  */
-export function remoteWriteOf(
-  out: readonly string[],
-  io: Pick<Io, "env" | "stderr">,
-  hasK6Names = false,
-): RemoteWriteValues {
-  return outputsOf(out, io.env).some(({ name }) => name === REMOTE_WRITE) ? remoteWriteVariables(io, hasK6Names) : {};
+export function remoteWriteOf(out: readonly string[], io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
+  return outputsOf(out, io.env).some(({ name }) => name === REMOTE_WRITE) ? remoteWriteVariables(io) : {};
 }
 
 /** @throws LoadswarmError CONFIG_INVALID */
-export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">, hasK6Names: boolean): RemoteWriteValues {
+export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
   const values: RemoteWriteValues = { "remote-write-url": DEFAULT_URL };
   const headers: string[] = [];
   for (const [variable, value] of Object.entries(io.env)) {
@@ -86,8 +82,6 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">, hasK6Names:
     const name = variable.slice(PREFIX.length);
     if (name.startsWith("HEADERS_")) headers.push(`${name.slice("HEADERS_".length)}=${value}`);
     else if (K6_SIGV4_VARIABLES.includes(variable)) values["remote-write-auth"] = "sigv4";
-    else if (name === "TREND_STATS" && !hasK6Names)
-      warn(`${variable} has no effect: trends are pushed as histograms`, io);
     else if (Object.hasOwn(VARIABLES, name)) Object.assign(values, VARIABLES[name]!(value));
     else warn(`${variable} has no effect`, io);
   }

@@ -16,7 +16,7 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
   if (argument !== "")
     warn("--out experimental-prometheus-rw takes no argument, as in k6; set K6_PROMETHEUS_RW_SERVER_URL");
   const defaults = Object.fromEntries(PUSH.map((option) => [option.name, option.default]));
-  const given = { "remote-write-histograms": "classic", ...remoteWriteVariables(io, true) };
+  const given = { "remote-write-histograms": "classic", ...remoteWriteVariables(io) };
   const config = checkRemoteWrite(
     pushConfig({ ...defaults, ...given } as Parameters<typeof pushConfig>[0]).remoteWrite,
     io.env,

@@ -14,7 +14,6 @@ const DEFAULT_PORT = "5665";
 const NO_EFFECT: Readonly<Record<string, string>> = {
   period: "the console and the report have a point for each second",
   open: "no browser is started; the console's address is printed",
-  record: "`--out json=FILE` records every sample",
   tag: "the console shows every group and request",
 };
 
@@ -42,6 +41,8 @@ export function dashboardOf(
   for (const [name, { source, value }] of given) {
     if (["port", "export"].includes(name) || (name === "open" && value === "false")) continue;
     if (name === "host" && ["localhost", "127.0.0.1"].includes(value)) continue;
+    if (name === "record")
+      throw new CommandLineError(`${source} cannot be used`, "--out json=FILE records every sample.");
     const why = name === "host" ? "the console can start runs, so it listens on 127.0.0.1 only" : NO_EFFECT[name];
     warn(`${source} has no effect: ${typeof why === "string" ? why : "k6 has no such setting"}`, io);
   }

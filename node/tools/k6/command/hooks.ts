@@ -9,7 +9,12 @@ import { pointingToK6 } from "./pointer.ts";
 export const hooks: CommandHooks = {
   around: pointingToK6,
 
-  agentOptions: (values, io) => remoteWriteOf(values.out, io, values["remote-write-names"] !== "loadswarm"),
+  agentOptions(values, io) {
+    const pushes = remoteWriteOf(values.out, io);
+    // Only k6's series have the gauges that K6_PROMETHEUS_RW_TREND_STATS asks for.
+    const needsBoth = "remote-write-trend-stats" in pushes && values["remote-write-names"] === "loadswarm";
+    return needsBoth ? { ...pushes, "remote-write-names": "both" } : pushes;
+  },
 
   afterRun: (loaded, values) => async (summary, io, setupData) => {
     const { afterScriptRun } = await import("./after-run.ts");

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { warn } from "../../../cli/warnings.ts";
 import { FlagError, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import { truthOf } from "../../../common/truth.ts";
 import { OPTIONS } from "../plan/option-table.ts";
 import { defaultConfigFile } from "./config-file.ts";
 import { GLOBAL_FLAGS, RUN_FLAGS } from "./flags.ts";
@@ -12,33 +13,45 @@ import { warnAboutVariables } from "./settings.ts";
 const ONLY_K6 = "only `loadswarm k6 run` takes it";
 const HINT = "To use k6's flags and configuration files with k6's meaning, write: loadswarm k6 run …";
 
-const VARIABLES = new RegExp(
-  "^K6_(CONFIG|WEB_DASHBOARD\\w*|CONSOLE_OUTPUT|LOG_(OUTPUT|FORMAT)|NO_(SUMMARY|COLOR)|SUMMARY_MODE|SECRET_SOURCE|" +
-    "FEATURES|TYPE|INCLUDE_SYSTEM_ENV_VARS|NEW_MACHINE_READABLE_SUMMARY|COMPATIBILITY_MODE|TRACES_OUTPUT)$",
-);
+/** These variables change only what the user is shown. */
+const OF_THE_DISPLAY =
+  /^K6_(WEB_DASHBOARD\w*|LOG_(OUTPUT|FORMAT)|NO_(SUMMARY|COLOR)|SUMMARY_MODE|TYPE|COMPATIBILITY_MODE|TRACES_OUTPUT)$/;
 
 /** The --config of `run` has these keys too, with the same meaning. */
 const SHARED_KEYS = ["vus", "duration"];
 
 /** `argv` are the arguments of `run` or `publish`, which `command` carries out. */
 export async function pointingToK6(argv: readonly string[], io: Io, command: () => Promise<number>): Promise<number> {
-  for (const [name, value] of Object.entries(io.env))
-    if (value && VARIABLES.test(name)) warn(`${name} has no effect: ${ONLY_K6}`, io);
-  warnAboutVariables(io);
   const named = argv.map((word, i) => (argv[i - 1] === "--config" ? word : /^--config=(.*)/.exec(word)?.[1]));
-  const config = named.findLast((file) => file !== undefined);
-  const keys = config === undefined ? [] : k6KeysIn(config).filter((key) => !SHARED_KEYS.includes(key));
-  for (const key of keys) warn(`${config}: ${key} has no effect: ${ONLY_K6}`, io);
-  const usual = defaultConfigFile(io.env);
-  if (k6KeysIn(usual).length > 0) warn(`${usual} has no effect: ${ONLY_K6}`, io);
+  const config = named.findLast((file) => file !== undefined) ?? "";
+  const keys = /\.json$/i.test(config) ? k6KeysIn(config).filter((key) => !SHARED_KEYS.includes(key)) : [];
+  const usual = io.env["K6_CONFIG"] || defaultConfigFile(io.env);
+  const [refused] = [
+    ...Object.keys(io.env).filter((name) => changesResult(name, io.env)),
+    ...keys.map((key) => `${config}: ${key}`),
+    ...k6KeysIn(usual).map((key) => `${usual}: ${key}`),
+  ];
+  if (refused !== undefined) throw new LoadswarmError("CONFIG_INVALID", `${refused} cannot be used: ${ONLY_K6}`, HINT);
+  for (const [name, value] of Object.entries(io.env))
+    if (value && OF_THE_DISPLAY.test(name)) warn(`${name} has no effect: ${ONLY_K6}`, io);
+  warnAboutVariables(io);
   try {
     return await command();
   } catch (error) {
-    if (!(error instanceof LoadswarmError)) throw error;
-    const isOfK6 =
-      error.code === "CONFIG_INVALID" ? keys.length > 0 : error instanceof FlagError && isK6Flag(error, argv);
+    const isOfK6 = error instanceof FlagError && isK6Flag(error, argv);
     throw isOfK6 ? new LoadswarmError(error.code, error.message, HINT, error) : error;
   }
+}
+
+/** Returns true for a variable that would make k6 send other requests or write other files. */
+function changesResult(name: string, env: Io["env"]): boolean {
+  const value = env[name] ?? "";
+  if (value === "") return false;
+  if (/^K6_WEB_DASHBOARD_(EXPORT|RECORD)$/.test(name)) return truthOf(env["K6_WEB_DASHBOARD"] ?? "") === true;
+  if (name === "K6_LOG_OUTPUT") return /^(file|loki)/.test(value);
+  if (name === "K6_INCLUDE_SYSTEM_ENV_VARS") return truthOf(value) === false;
+  if (name === "K6_NEW_MACHINE_READABLE_SUMMARY") return truthOf(value) === true;
+  return /^K6_(CONSOLE_OUTPUT|SECRET_SOURCE|FEATURES)$/.test(name);
 }
 
 function isK6Flag({ flag, isUnknown }: FlagError, argv: readonly string[]): boolean {
@@ -46,11 +59,16 @@ function isK6Flag({ flag, isUnknown }: FlagError, argv: readonly string[]): bool
   return [...RUN_FLAGS, ...GLOBAL_FLAGS].some(({ name, short }) => flag === `--${name}` || flag === `-${short}`);
 }
 
-/** The command itself reports a file that it needs and cannot read. */
+/** Returns the keys that would change the run. The command itself reports a file that it needs and cannot read. */
 function k6KeysIn(file: string): string[] {
   try {
-    const keys = /\.json$/i.test(file) ? Object.keys(JSON.parse(readFileSync(file, "utf8").trim())) : [];
-    return keys.filter((key) => Object.hasOwn(OPTIONS, key) || ["out", "webDashboard"].includes(key));
+    // `k6 login` writes every key, with null or an empty value.
+    const isSet = (value: unknown): boolean =>
+      typeof value === "object" ? Object.values(value ?? {}).some(isSet) : value !== false && value !== "";
+    const hasEffect = (key: string): boolean =>
+      key === "out" || (Object.hasOwn(OPTIONS, key) && OPTIONS[key]!.noEffect === undefined && key !== "noUsageReport");
+    const written = JSON.parse(readFileSync(file, "utf8").trim());
+    return Object.keys(written).filter((key) => hasEffect(key) && isSet(written[key]));
   } catch {
     return [];
   }

@@ -22,8 +22,6 @@ export interface Option {
   /** Says why the option has no effect here, or what to do instead. */
   readonly noEffect?: string;
   readonly refused?: string;
-  /** The option has an effect only under `loadswarm k6`, because `loadswarm run` was released without it. */
-  readonly needsK6Command?: true;
 }
 
 // prettier-ignore
@@ -31,7 +29,7 @@ export type OptionType =
   | "boolean" | "integer" | "duration" | "text" | "texts" | "tags" | "hosts" | "stages" | "scenarios" | "thresholds"
   | "trendStats" | "timeUnit" | "dns" | "cidrs" | "hostnames" | "addresses" | "tlsAuth" | "tlsVersion" | "ciphers";
 
-const [isInRun, hasNoVariable, needsK6Command] = [true, true, true] as const;
+const [isInRun, hasNoVariable] = [true, true] as const;
 
 function flag<const F extends string, const M extends Option>(type: OptionType, flag: F, help: string, more?: M) {
   return { type, flag, help, ...(more as M) };
@@ -40,7 +38,7 @@ function flag<const F extends string, const M extends Option>(type: OptionType, 
 /** The rows are in the order in which k6 writes their keys. */
 // prettier-ignore
 const ROWS = {
-  paused: { type: "boolean", flag: "paused", short: "p", needsK6Command, refused: "nothing could resume the run; start it when it is due" },
+  paused: { type: "boolean", flag: "paused", short: "p", refused: "nothing could resume the run; start it when it is due" },
   vus: flag("integer", "vus", "number of virtual users; without a duration, each runs one iteration", { short: "u" }),
   duration: flag("duration", "duration", "length of the test", { short: "d" }),
   iterations: flag("integer", "iterations", "number of iterations, shared among the VUs", { short: "i", isInRun }),
@@ -82,7 +80,7 @@ const ROWS = {
   cloud: { noEffect: "it is for Grafana Cloud", hasNoVariable, written: "if set" },
   // k6 1.2 does not write these two, and ignores them in an archive.
   handleSummaryTimeout: { type: "duration", written: "if set" },
-  features: flag("texts", "features", "turn on native-histograms, merge-run-tags or freeze-env", { commands: "run", hasNoVariable, needsK6Command, written: "if set" }),
+  features: flag("texts", "features", "turn on native-histograms, merge-run-tags or freeze-env", { commands: "run", hasNoVariable, written: "if set" }),
   localIPs: flag("addresses", "local-ips", "open connections from these addresses, ranges or CIDR blocks in turn", { written: "never" }),
   noThresholds: flag("boolean", "no-thresholds", "ignore the thresholds", { commands: "all", isInRun, written: "never" }),
   noUsageReport: flag("boolean", "no-usage-report", "accepted; loadswarm never reports usage", { commands: "run", isInRun, hasNoVariable, written: "never" }),

@@ -45,6 +45,7 @@ describe("loadswarm k6 refuses", () => {
     ["run --secret-source mock=a=hunter2 --to 127.0.0.1:1 @test.js", 255, /cannot be used with --to/],
     ["run @test.js", 255, /K6_SUMMARY_MODE must be compact/, { K6_SUMMARY_MODE: "short" }],
     ["run -o web-dashboard=port=x @test.js", 255, /port of --out web-dashboard must be a port/],
+    ["run -o web-dashboard=record=a @test.js", 255, /record of --out web-dashboard cannot be used/],
     ["-c @missing.json run @test.js", 104, /missing.json/],
     ["run @test.js", 104, /token.json: it is not JSON/, { K6_CONFIG: beside("token.json") }],
     ["archive -O @test.js @test.js", 255, /would overwrite/],
@@ -120,12 +121,24 @@ describe("loadswarm run points to loadswarm k6", () => {
       assert.equal(code, 104);
     });
 
-  it("for a variable and a key that it leaves out", async () => {
+  it("and refuses an output that nobody would write", async () => {
+    assert.match((await run("publish --detach -o json @test.js")).err, /--out cannot be used with --detach/);
+    assert.match((await run("run -o json http://127.0.0.1:1")).err, /--out is only for/);
+  });
+
+  it("and refuses a variable or a key that would change the result", async () => {
     writeFileSync(beside("both.json"), '{ "vus": 1, "iterations": 3 }');
-    const { err } = await run("run --config @both.json @test.js --nope", { K6_WEB_DASHBOARD: "true" });
-    assert.match(
-      err,
-      /K6_WEB_DASHBOARD has no effect: only `loadswarm k6 run`.*\n.*both.json: iterations has no effect/,
-    );
+    writeFileSync(beside("login.json"), '{ "vus": null, "dns": { "ttl": null }, "noUsageReport": true }');
+    for (const [flags, env, code, message] of [
+      ["", { K6_WEB_DASHBOARD: "true", K6_CONFIG: beside("login.json") }, 0, /K6_WEB_DASHBOARD has no effect/],
+      ["", { K6_WEB_DASHBOARD: "true", K6_WEB_DASHBOARD_EXPORT: "r.html" }, 104, /EXPORT cannot be used/],
+      ["", { K6_CONFIG: beside("both.json") }, 104, /both.json: vus cannot be used/],
+      ["", { K6_SECRET_SOURCE: "mock=a=b" }, 104, /K6_SECRET_SOURCE cannot be used/],
+      [" --config @both.json", {}, 104, /both.json: iterations cannot be used: only `loadswarm k6 run`/],
+    ]) {
+      const result = await run(`run --dry-run @test.js${flags}`, env);
+      assert.match(result.err, message);
+      assert.equal(result.code, code);
+    }
   });
 });

@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { filesOf } from "../../../../node/loader/files/plan-files.ts";
 import { remoteWriteOf } from "../../../../node/outputs/samples/choice.ts";
+import { hooks } from "../../../../node/tools/k6/command/hooks.ts";
 import { loadScript } from "../../../../node/tools/k6/loader/load-script.ts";
 import { scriptFile } from "../../../engine/sandbox/support.ts";
 
@@ -97,9 +98,15 @@ describe("k6's remote write output", () => {
     const url = "http://127.0.0.1:1/write";
     const io = prefixed({ SERVER_URL: url, PUSH_INTERVAL: "2s", PASSWORD: "pw", HEADERS_X: "1", TREND_STATS: "max" });
     const { "remote-write-password-file": file, ...rest } = remoteWriteOf(OUT, io);
-    assert.deepEqual(rest, { "remote-write-url": url, "remote-write-interval": 2000, "remote-write-header": ["X=1"] });
+    assert.deepEqual(rest, {
+      "remote-write-url": url,
+      "remote-write-interval": 2000,
+      "remote-write-header": ["X=1"],
+      "remote-write-trend-stats": "max",
+    });
     assert.deepEqual([readFileSync(file, "utf8"), statSync(dirname(file)).mode & 0o77], ["pw", 0]);
-    assert.match(io.text, /TREND_STATS has no effect/);
+    const { "remote-write-names": names } = hooks.agentOptions({ out: OUT, "remote-write-names": "loadswarm" }, io);
+    assert.equal(names, "both");
     assert.deepEqual(remoteWriteOf([], io), {});
   });
 

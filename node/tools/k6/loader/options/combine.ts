@@ -43,8 +43,7 @@ const readOptions = objectOf(Object.fromEntries(Object.entries(OPTIONS).map(([na
 /** Returns the options that have an effect, under k6's names. @throws OptionError */
 export function combineOptions(sources: OptionSources, warn: Warn): Entries {
   const options = merged(sources, warn, (name, source) => {
-    const { noEffect, needsK6Command } = OPTIONS[name]!;
-    const why = needsK6Command && sources.k6 === undefined ? "only `loadswarm k6 run` takes it" : noEffect;
+    const why = OPTIONS[name]!.noEffect;
     if (why !== undefined) warn(`${source} has no effect: ${why}`);
     return why === undefined;
   });
@@ -65,11 +64,11 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
     fromFlags(flags),
   ];
   const options = layers.reduce((lower, upper) => overridden(lower, upper, warn));
-  if (k6 === undefined) return options;
-  const features = knownFeatures(k6.features ?? ((options.features ?? []) as string[]), warn);
+  const features = knownFeatures(k6?.features ?? ((options.features ?? []) as string[]), warn);
   if (features.length > 0) options.features = features;
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
+  if (k6 === undefined) return options;
   // Agents then pass on more lines. They need not know the file.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
   // Since k6 2.1, --vus alone gives each VU an iteration.

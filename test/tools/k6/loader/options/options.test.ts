@@ -79,15 +79,16 @@ describe("the other options", () => {
   });
 
   it("are named in a warning if they have no effect", () => {
-    const { warnings } = translate({ linger: true, treshholds: {}, vus: 2, cloud: {} }, { K6_PAUSED: "true" });
+    const { warnings } = translate({ linger: true, treshholds: {}, vus: 2, cloud: {} });
     const named = warnings.map((warning) => warning.split(" ", 1)[0]);
-    assert.deepEqual(named, ["options.linger", "options.treshholds", "options.cloud", "K6_PAUSED", "vus"]);
+    assert.deepEqual(named, ["options.linger", "options.treshholds", "options.cloud", "vus"]);
   });
 });
 
 describe("an error names its option", () => {
   for (const [error, ...sources] of [
     [/^options.vus must be a whole number/, { vus: 1.5 }],
+    [/^paused cannot be used/, {}, { K6_PAUSED: "true" }],
     [/^K6_DURATION must be a duration/, {}, { K6_DURATION: "soon" }],
     [/^--stage\[0\].target must be/, {}, {}, { stage: ["1s:many"] }],
     [/^--tag.a must be/, {}, {}, { tag: ["a"] }],
