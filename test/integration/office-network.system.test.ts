@@ -111,7 +111,7 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
         const config = { target: `https://localhost:${tlsPort}`, tls: { pfx: "client.p12", passphrase: "example" } };
         const { code, stderr } = await run(
           `SSL_CERT_FILE=ca.pem HTTP_PROXY=http://ann:secret@127.0.0.1:${proxy.port} NO_PROXY=localhost ` +
-            `${COMMAND} artillery run ${ours()} test.json`,
+            `${COMMAND} ${agents === 1 && !processor ? "run" : "artillery run"} ${ours()} test.json`,
           "",
           { "test.json": artilleryFile(config, { processor }), "p.js": "module.exports = {};", "ca.pem": CERTIFICATE },
         );
@@ -122,6 +122,22 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
     }
 
     if (agents > 1) return;
+    it("a hook of Artillery sets a certificate and HTTP/2, and a WebSocket has a proxy of its own", async (t) => {
+      const [{ port, tlsPort, seen }, proxy] = [await startTargets(t), await startProxy(t)];
+      const https = { key: KEY, certificate: CERTIFICATE, certificateAuthority: CERTIFICATE };
+      const test = {
+        config: { target: `ws://127.0.0.1:${port}`, processor: "./p.js", ws: { proxy: { url: proxy.url } } },
+        before: { flow: [{ get: { url: `https://localhost:${tlsPort}/`, http2: true, beforeRequest: "sign" } }] },
+        scenarios: [{ engine: "ws", flow: [{ send: "hello" }] }],
+      };
+      const { code, stderr } = await run(`${COMMAND} artillery run ${ours()} test.json`, "", {
+        "test.json": JSON.stringify(test),
+        "p.js": `exports.sign = async (request) => void Object.assign(request.https, ${JSON.stringify(https)});`,
+      });
+      assert.deepEqual([code, proxy.seen], [0, [`CONNECT 127.0.0.1:${port}`]], stderr);
+      assert.deepEqual([seen[0].client, seen[0].headers[":scheme"]], ["localhost", "https"]);
+    });
+
     it("the allow-list judges the proxy, and the target behind it", async (t) => {
       const { port, seen } = await startTargets(t);
       const proxy = await startProxy(t);

@@ -26,6 +26,8 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
 
 export interface LoadedPlan {
+  /** The origins that the source of a script spells out, if its loader can tell. Its plan has no targets. */
+  readonly origins?: readonly string[];
   readonly plan: Plan;
   /** The document is the canonical JSON that gets published, with small data tables inlined. */
   readonly document: string;

@@ -24,5 +24,7 @@ export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS 
     readonly payload: string | null;
     /** If true, one user runs in place of the phases. */
     readonly isSolo: boolean;
+    /** If true, the file is converted to a plan, because the swarm has refused it as a script. */
+    readonly isConverted?: boolean;
   };
 };

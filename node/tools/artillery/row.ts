@@ -1,4 +1,4 @@
-// The row of Artillery's files. One with a processor is a script, and any other is converted to a plan of flows.
+// The row of Artillery's files. They run as scripts, unless they are converted to plans of flows.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

@@ -104,6 +104,13 @@ for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
   });
 }
 
+test("the maxVUs of a stage holds only during that stage", () => {
+  const stageVUs = [null, 5, 6].map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
+  const { load, ks, drops } = setUp({ ...rate(2, 2, 3_000, null), stageVUs }, { size: 5 });
+  for (let atMs = 0; atMs < 3_000; atMs += 500) load.turn(START + atMs, 64, UNBOUNDED);
+  assert.deepEqual([ks, drops()], [[0, 1, 4, 5], { max_vus: 2 }]);
+});
+
 test("the workers of a swarm use distinct VU numbers, which together are the numbers below maxVUs", () => {
   const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
   const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));

@@ -35,7 +35,10 @@ export const RUN_FLAGS: readonly PeerFlag[] = [
     value: "N",
     noEffect: "it is for Artillery's cloud platforms; --agents and --to share out the load",
   },
-  { name: "record", noEffect: OF_THE_CLOUD },
+  {
+    name: "record",
+    refused: "nothing is sent to Artillery Cloud; leave it out, and use --output or the history of a swarm",
+  },
   { name: "key", value: "KEY", noEffect: OF_THE_CLOUD },
   { name: "name", value: "NAME", noEffect: OF_THE_CLOUD },
   { name: "note", value: "TEXT", noEffect: OF_THE_CLOUD },

@@ -6,9 +6,10 @@ import { parseEnv } from "node:util";
 import type { FollowOptions } from "../../../cli/follow/follow.ts";
 import { checkFiles, writeFiles } from "../../../cli/output/output-files.ts";
 import type { Progress } from "../../../cli/output/progress.ts";
+import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
 import { loadSource } from "../../../cli/source/load-source.ts";
 import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
-import { launch } from "../../../cli/tool-command/launch.ts";
+import { launch, type Translated } from "../../../cli/tool-command/launch.ts";
 import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
 import { warn } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
@@ -19,10 +20,11 @@ import type { Summary } from "../../../core/summary-type.ts";
 import { Input } from "../../../loader/files/input.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
+import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import type { ArtilleryFlags } from "../flags.ts";
-import { readScript } from "../loader/script.ts";
+import { needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import { type Check, checksOf, resultsOf } from "./ensure.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
@@ -54,16 +56,29 @@ export async function run({ given, positionals }: PeerArguments, destination: De
   const test = testOf(file, flags, io);
   const checks = checksOf(test, io);
   const output = outputOf(last("output"));
-  const load = async (): Promise<Loaded> => {
-    const loaded = await loadSource(file, flags, io);
-    if (loaded.kind !== "artillery") throw notArtillery(file);
-    const inputs = [file, ...loaded.files, ...(dotenv === null ? [] : [dotenv])];
-    if (output !== null) checkFiles([{ flag: "--output", file: output }], inputs, io);
-    return loaded;
-  };
+  const loaded = await loadSource(file, flags, io);
+  if (loaded.kind !== "artillery") throw notArtillery(file);
+  const inputs = [file, ...loaded.files, ...(dotenv === null ? [] : [dotenv])];
+  if (output !== null) checkFiles([{ flag: "--output", file: output }], inputs, io);
   const follow = ({ plan }: Loaded): Partial<FollowOptions> =>
     reporting({ ...test, plan }, checks, output, last("quiet") === "true", io);
-  return launch(destination, file, translated, io, { load, follow });
+  const start = (what: Loaded, more: Translated = {}): Promise<number> =>
+    launch(destination, file, { ...translated, ...more }, io, { load: async () => what, follow });
+  if (needsJavaScript(test) || destination.values["dry-run"]) return start(loaded);
+  if (destination.command === "run") {
+    // Without code, the hosts stand in the file, so the user can be asked about them before the run.
+    const hosts = { ...loaded.plan, targets: loaded.origins ?? [] };
+    return start(loaded, { "allow-target": await allowedTargets(hosts, destination.values["allow-target"], io) });
+  }
+  return start(loaded).catch(async (error: unknown) => {
+    // This error means that the agent has refused the script, so nothing has started.
+    if (!(error instanceof PlanError)) throw error;
+    const asPlan = { ...flags, command: { ...command, isConverted: true } };
+    const converted = await loadSource(file, asPlan, io);
+    if (converted.hasCode) throw error;
+    warn(`the file runs as a plan, which differs in small ways; as a script, ${error.faults[0]!.message}`, io);
+    return start(converted);
+  });
 }
 
 /** As under Artillery, a variable that is set already wins over the file. */

@@ -1,4 +1,4 @@
-// Gives the totals of a run under Artillery's names. A file with JavaScript has recorded them so. For a plan they are
+// Gives the totals of a run under Artillery's names. A script has recorded them so. For a plan they are
 // worked out from the summary.
 
 import type { Summary } from "../../../core/summary-type.ts";

@@ -11,7 +11,7 @@ import { type Values, keysOf } from "./values.ts";
 const MAX_REPEATS = 3;
 
 /** @throws PlanError if any note refuses the file */
-export function throwRefusals(script: Script, { notes }: Place): void {
+export function throwRefusals(script: Script, notes: readonly Note[]): void {
   const refusals = notes.filter(({ isRefusal }) => isRefusal);
   if (refusals.length > 0) throw errorOf(script, refusals);
 }

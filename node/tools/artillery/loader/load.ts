@@ -36,7 +36,10 @@ export function loadArtillery(
   try {
     const converted = convert(script, flags, env, store);
     const beyond = converted.at.notes.find(({ needsScript }) => needsScript);
-    if (beyond === undefined) return validated(script, converted, flags, env, warn);
+    if (beyond === undefined) {
+      throwRefusals(script, converted.at.notes);
+      return validated(script, converted, flags, env, warn);
+    }
     const message = "a plan cannot do this, so the file runs as a script, for which agents need --allow-scripts";
     warn(placed(script, [{ ...beyond, message }])[0]!);
     return null;
@@ -59,6 +62,10 @@ export function convertArtillery(
     throw new LoadswarmError("PLAN_INVALID", message, `Run the file as it is: loadswarm run ${file}`);
   }
   const converted = convert(script, flags, env, null);
+  throwRefusals(
+    script,
+    converted.at.notes.filter(({ isOfRun }) => !isOfRun),
+  );
   const needed = new Set(Array.from(JSON.stringify(converted.plan).matchAll(/\benv\.(\w+)/g), ([, name]) => name!));
   const target = [converted.plan["target"]].flat()[0];
   const assumed = (name: string): string => (String(target).startsWith(`{{ env.${name} }}`) ? "http://localhost" : "1");
@@ -86,7 +93,6 @@ function validated(
   env: Environment,
   warn: Context["warn"],
 ): LoadedPlan {
-  throwRefusals(script, converted.at);
   const { file } = script;
   const noteOf = ({ path, message }: PlanDiagnostic): Note => ({
     path: originOf(converted.plan, converted.at, path),

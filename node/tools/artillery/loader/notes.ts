@@ -9,6 +9,8 @@ export interface Note {
   readonly isRefusal: boolean;
   /** True if only a plan has this limit. `convert` reports it, and every other command runs the file as a script. */
   readonly needsScript?: boolean;
+  /** True if the file may not run, but `convert` may write a plan without this part. */
+  readonly isOfRun?: boolean;
 }
 
 interface Store {
@@ -54,6 +56,10 @@ export class Place {
 
   refuseForPlan(message: string): void {
     this.#store.notes.push({ path: this.path, message, isRefusal: true, needsScript: true });
+  }
+
+  refuseRun(message: string): void {
+    this.#store.notes.push({ path: this.path, message, isRefusal: true, isOfRun: true });
   }
 
   refuseCall(): void {

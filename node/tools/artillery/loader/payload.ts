@@ -62,7 +62,7 @@ export class Payloads {
     const { path, whole, text, rows, fields } = read;
     const { loadAll, name } = spec;
     this.paths.push(whole);
-    const casts = spec["cast"] !== false;
+    const casts = isCast(spec);
     if (loadAll === true) {
       if (typeof name !== "string") return at.note("has no effect, as under Artillery: loadAll needs a name");
       const typed = typedRows(rows, spec);
@@ -104,7 +104,7 @@ export class Payloads {
   }
 }
 
-/** Returns the payloads of a file with JavaScript, which keep Artillery's form, and the paths of their files. */
+/** Returns the payloads of a script, which keep Artillery's form, and the paths of their files. */
 export function payloadsOf(
   written: unknown,
   context: Omit<PayloadContext, "store">,
@@ -147,8 +147,12 @@ function readPayload(spec: Values, { folder, maxFilesBytes }: Omit<PayloadContex
   return rows === null ? null : { path, whole, text, rows, fields: listOf(spec["fields"]).map(String) };
 }
 
-function typedRows(rows: string[][], { cast }: Values): (string | number)[][] {
-  return cast === false
+function isCast({ cast, options }: Values): boolean {
+  return (mapOf(options)["cast"] ?? cast) !== false;
+}
+
+function typedRows(rows: string[][], spec: Values): (string | number)[][] {
+  return !isCast(spec)
     ? rows
     : rows.map((row) => row.map((cell) => (isNumeric(cell) ? Number.parseFloat(cell) : cell)));
 }

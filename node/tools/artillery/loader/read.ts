@@ -1,8 +1,9 @@
-// Reads an Artillery file as a plan, or as a script if it needs JavaScript or more than a plan can do.
+// Reads an Artillery file as a script. For loadswarm's own commands it becomes a plan, if a plan can do what it says.
 
 import { checkTarget, variablesOf } from "../../../loader/options/checks.ts";
 import { withOverrides } from "../../../loader/overridden.ts";
 import type { Reader } from "../../../loader/source.ts";
+import type { ArtilleryFlags } from "../flags.ts";
 import { loadArtillery } from "./load.ts";
 import { needsJavaScript, readScript } from "./script.ts";
 import { mapOf } from "./values.ts";
@@ -12,7 +13,9 @@ export const read: Reader = async (input, context) => {
   checkTarget(options.target ?? null);
   const env = variablesOf(options, context.env);
   const script = readScript(input.name, input.text(), options);
-  const plan = needsJavaScript(script) ? null : loadArtillery(script, options, env, warn);
+  const { command } = options as ArtilleryFlags;
+  const isInterpreted = needsJavaScript(script) || (command !== undefined && command.isConverted !== true);
+  const plan = isInterpreted ? null : loadArtillery(script, options, env, warn);
   if (plan !== null) {
     const { loaded, document } = withOverrides(input, plan, context);
     // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool. The

@@ -5,8 +5,10 @@ import { isTransportHeader, mediaTypeOf } from "../../../loader/convert/http.ts"
 import { filled, literal } from "../../../loader/convert/plan-text.ts";
 import { ARTILLERY_ENDPOINT } from "../../../metrics/series/artillery.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { REQUEST_OPTIONS } from "../plan/client-options.ts";
 import { closesConnection, endpointName } from "../plan/names.ts";
 import { capturesOf } from "./captures.ts";
+import { checkRequestOptions } from "./client-options.ts";
 import { conditionOf } from "./conditions.ts";
 import type { FlowContext, Section, Settings } from "./context.ts";
 import { Expectations } from "./expect.ts";
@@ -32,7 +34,10 @@ export const REQUEST_KEYS = [
   ..."url uri name headers json body form formData qs cookie auth capture match expect gzip".split(" "),
   ..."followRedirect maxRedirects ifTrue probability timeout allowGetBody setContentLengthHeader".split(" "),
   ...HOOKS,
+  ...REQUEST_OPTIONS,
 ];
+/** A script sends these headers, and a plan may not. */
+const OF_A_SCRIPT = /^(?:te|trailer|keep-alive|proxy-connection)$/i;
 const MAX_NAME_LENGTH = 190;
 
 export function refuseHooks(options: Values, at: Place): void {
@@ -64,6 +69,7 @@ function stepsOf(method: string, options: Values, context: FlowContext, at: Plac
   const { scope, settings } = context;
   const { ifTrue, probability, followRedirect, maxRedirects, timeout } = options;
   at.noteOthers(options, REQUEST_KEYS);
+  checkRequestOptions(options, at);
   refuseHooks(options, at);
   if (timeout !== undefined) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
   const hasBody = ["json", "body", "form", "formData"].some((key) => options[key]);
@@ -181,7 +187,7 @@ export function convertedHeaders({ values, at }: Section, scope: Scope): Values 
   const headers: Values = {};
   for (const [name, value] of Object.entries(values)) {
     const text = field(Array.isArray(value) ? value.join(", ") : value, scope, at.below(name));
-    const note = closesConnection(name, text) ? "noteForPlan" : "note";
+    const note = closesConnection(name, text) || OF_A_SCRIPT.test(name) ? "noteForPlan" : "note";
     if (isTransportHeader(name)) at.below(name)[note]("was left out, because loadswarm sets this header itself");
     // A header that is only a variable without a value is not sent.
     else if (text !== "" || !hasTemplate(value)) headers[name.toLowerCase()] = text;

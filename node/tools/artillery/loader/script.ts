@@ -62,8 +62,8 @@ export function readScript(file: string, text: string, flags: ArtilleryFlags): S
   return { file, otherFiles, values, environment, locate: (path) => locate(files, environment, path) };
 }
 
-/** A file with a processor or with Faker's functions runs as a script, and any other as a plan. */
-export function needsJavaScript({ values }: Script): boolean {
+/** A file with a processor or with Faker's functions can never become a plan. */
+export function needsJavaScript({ values }: Pick<Script, "values">): boolean {
   const { processor, plugins } = mapOf(values["config"]);
   return Boolean(processor) || "fake-data" in mapOf(plugins);
 }

@@ -2,6 +2,7 @@
 
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { endpointOptions } from "../plan/names.ts";
+import { checkClients } from "./client-options.ts";
 import type { Section, Settings } from "./context.ts";
 import type { Place } from "./notes.ts";
 import { convertedHeaders } from "./request.ts";
@@ -13,7 +14,7 @@ const KEYS = [
   ..."target phases mode http defaults timeout tls variables payload ensure plugins environments".split(" "),
   ..."processor engines engine ws apdex fake-data includeFiles bundling".split(" "),
 ];
-const HTTP_KEYS = ["timeout", "defaults", "pool", "extendedMetrics", "distributedTracing"];
+const HTTP_KEYS = ["timeout", "defaults", "pool", "extendedMetrics", "distributedTracing", "cookieJarOptions"];
 const DEFAULTS_KEYS = ["headers", "cookie", "think", "strictCapture"];
 /** The first plugins work. The next only report, and the rest may change requests. */
 const OWN_PLUGINS = ["expect", "ensure", "apdex", "metrics-by-endpoint", "fake-data"];
@@ -92,12 +93,14 @@ export function checkKeys(config: Values, isForReport: boolean, at: Place): void
   at.below("http").noteOthers(http, HTTP_KEYS);
   at.below("defaults").noteOthers(mapOf(config["defaults"]), DEFAULTS_KEYS);
   at.below("http", "defaults").noteOthers(mapOf(http["defaults"]), DEFAULTS_KEYS);
-  if (http["pool"] !== undefined)
-    at.below("http", "pool").note("the users share their connections in the plan too, but their number has no limit");
-  for (const name of Object.keys(mapOf(config["plugins"]))) {
+  checkClients(config, at);
+  for (const [name, options] of Object.entries(mapOf(config["plugins"]))) {
     const place = at.below("plugins", name);
-    if (REPORTING_PLUGINS.includes(name)) place.note("has no effect in the plan; loadswarm has its own outputs");
-    else if (name === "apdex" && !isForReport)
+    if (REPORTING_PLUGINS.includes(name)) {
+      const off = `--overrides '{"config":{"plugins":{"${name}":false}}}'`;
+      if (options !== false && JSON.stringify(options) !== "[]")
+        place.refuseRun(`would receive nothing; use --otlp-url or --remote-write-url, and remove it or give ${off}`);
+    } else if (name === "apdex" && !isForReport)
       place.note("has no effect here; loadswarm artillery run prints the score");
     else if (!OWN_PLUGINS.includes(name))
       place.refuse(`${name} is a plugin that may change the requests; the plugins are ${OWN_PLUGINS.join(", ")}`);

@@ -1,29 +1,16 @@
 // Translates `config.tls`, which Artillery hands to its HTTP client, into the `tls` of a plan.
 
+import { TLS_KEYS, TLS_OPTIONS } from "../plan/client-options.ts";
 import type { Place } from "./notes.ts";
 import { type Values, mapOf } from "./values.ts";
-
-/** The HTTP client and the WebSocket client have different names for some settings. */
-const KEYS = new Map([
-  ["pfx", "pfx"],
-  ["passphrase", "passphrase"],
-  ["key", "key"],
-  ["cert", "cert"],
-  ["certificate", "cert"],
-  ["ca", "ca"],
-  ["certificateAuthority", "ca"],
-  ["serverName", "serverName"],
-  ["servername", "serverName"],
-]);
 
 /** Returns nothing, or the key `tls`. `textOf` deals with the templates in a value. */
 export function tlsOf(config: Values, at: Place, textOf: (written: string) => string = String): { tls?: Values } {
   const { rejectUnauthorized, ...others } = mapOf(config["tls"]);
   const tls: Values = {};
   for (const [key, value] of Object.entries(others)) {
-    const own = KEYS.get(key);
-    if (own === undefined)
-      at.below("tls", key).refuse(`is not supported; tls takes rejectUnauthorized, ${[...KEYS.keys()].join(", ")}`);
+    const own = TLS_KEYS.get(key);
+    if (own === undefined) at.below("tls", key).refuse(`is not supported; tls takes ${TLS_OPTIONS.join(", ")}`);
     else if (typeof value === "object") at.below("tls", key).refuse("must be text");
     else tls[own] = textOf(String(value));
   }

@@ -3,6 +3,7 @@
 import { filled } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { capturesOf } from "./captures.ts";
+import { checkSocketOptions } from "./client-options.ts";
 import type { FlowContext } from "./context.ts";
 import { flowOf } from "./flow.ts";
 import type { Place } from "./notes.ts";
@@ -19,8 +20,6 @@ export function splitWsTarget(target: string): { readonly origin: string; readon
 }
 
 export function webSocketFlowOf(flow: unknown, context: FlowContext, at: Place): Values[] {
-  const { ws: section } = context.settings;
-  section.at.noteOthers(section.values, ["headers", "subprotocols", "timeout"]);
   const first = at.below(0, "connect");
   const connect = mapOf(listOf(flow)[0])["connect"];
   const opening = first.gives(openingOf(isMap(connect) ? connect : { target: connect }, context, first));
@@ -37,7 +36,7 @@ export function webSocketFlowOf(flow: unknown, context: FlowContext, at: Place):
 
 function openingOf(connect: Values, context: FlowContext, at: Place): Values {
   const { ws: section, target } = context.settings;
-  at.noteOthers(connect, ["target", "headers", "subprotocols", "function"]);
+  checkSocketOptions(connect, ["target", "function"], at);
   if (connect["function"] !== undefined) at.below("function").refuseCall();
   const owner = connect["headers"] === undefined ? section : { values: connect, at };
   const written = { values: mapOf(owner.values["headers"]), at: owner.at.below("headers") };

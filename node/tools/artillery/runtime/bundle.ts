@@ -1,4 +1,4 @@
-// The contract between the loader of an Artillery file with JavaScript and the code that runs it.
+// The contract between the loader of an Artillery file and the code that runs it.
 
 // An Artillery file is free-form, and hooks may put anything into its requests.
 // oxlint-disable-next-line typescript/no-explicit-any

@@ -23,14 +23,14 @@ export async function fetchFor(user: User, input: unknown, init: unknown): Promi
     throw new TypeError(`fetch failed: ${reason}`);
   };
   if (!/^https?:$/.test(url.protocol)) refuse("the URL is not an HTTP URL");
-  const headers = headerList({ ...DEFAULT_HEADERS, ...Object.fromEntries(asked.headers) }, user, refuse);
+  const headers = headerList({ ...DEFAULT_HEADERS, ...Object.fromEntries(asked.headers) }, refuse);
   const body = asked.body === null ? null : new Uint8Array(await asked.arrayBuffer());
   const step = user.scope.stepOfFetch(asked.method, url);
-  const first = {
-    ...prepared(asked.method, url, headers, body, user.scope.timeoutSeconds * 1000, user),
+  const first = prepared(asked.method, url, headers, body, {
+    timeoutMs: user.scope.timeoutSeconds * 1000,
     http: SHARED_CONNECTIONS,
     network: user.scope.networkOfFetch,
-  };
+  });
   const maxRedirects = asked.redirect === "follow" ? MAX_REDIRECTS : 0;
   try {
     const { request, exchange } = await transfer(

@@ -80,6 +80,7 @@ class RequestStep {
     const written = this.#written;
     const url = withTarget(written["url"] || written["uri"], config);
     const params: Loose = { ...written, url, method: this.#method, timeout: timeoutSeconds, uuid: randomUUID() };
+    params["https"] = { ...written["https"], ...config["tls"] };
     const { before, after } = this.#hooks;
     if (before.ofScenario.length > 0) await this.#callAll(before.ofScenario, [params], BEFORE, user);
     const isGrouped = this.#byEndpoint["groupDynamicURLs"] ?? true;

@@ -5,7 +5,8 @@ import { basename, dirname, resolve } from "node:path";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
-import { REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
+import { UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
+import { TLS_OPTIONS } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { fill, isPlain } from "./templates.ts";
@@ -18,6 +19,8 @@ const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const OWN_CONNECTION: HttpOptions = { pool: "per-iteration" };
 export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared" };
+/** Artillery gives its users no agent for HTTP/2, so they share the default one. */
+const HTTP2: HttpOptions = { pool: "shared", version: "auto", streams: 100 };
 
 export function withTarget(url: unknown, config: Loose): unknown {
   return typeof url === "string" && url.startsWith("/") ? config["target"] + url : url;
@@ -69,7 +72,11 @@ export function requestOf(params: Loose, step: string, user: User): { request: P
   const tracing: unknown = scope.config["http"]?.distributedTracing;
   if (tracing && (tracing as Loose)["enabled"] !== false) headers["traceparent"] = traceparentOf(tracing);
   const timeoutMs = Math.ceil((Number(params["timeout"]) || scope.timeoutSeconds) * 1000);
-  return { request: prepared(method, url, headerList(headers, user, refuse), body, timeoutMs, user), url };
+  for (const key in params["https"]) if (!TLS_OPTIONS.includes(key)) refuse(`https.${key} is not supported`);
+  const http1 = scope.pool === null ? OWN_CONNECTION : SHARED_CONNECTIONS;
+  const http = params["http2"] === true && url.protocol === "https:" ? HTTP2 : http1;
+  const how = { timeoutMs, http, network: scope.networks.of(params["https"]) };
+  return { request: prepared(method, url, headerList(headers, refuse), body, how), url };
 }
 
 export function prepared(
@@ -77,11 +84,8 @@ export function prepared(
   url: URL,
   headers: readonly string[],
   body: PreparedRequest["body"],
-  timeoutMs: number,
-  { scope }: User,
+  { timeoutMs, http, network }: { timeoutMs: number; http: HttpOptions; network: PreparedRequest["network"] },
 ): PreparedRequest {
-  const http = scope.config["http"]?.pool === undefined ? OWN_CONNECTION : SHARED_CONNECTIONS;
-  const { network } = scope;
   const path = url.pathname + url.search;
   return {
     method,
@@ -98,20 +102,13 @@ export function prepared(
 }
 
 /** A header without a value is left out, and a list gives one line for each element. */
-export function headerList(
-  headers: Loose,
-  { scope }: User,
-  refuse: (reason: string, code?: string) => never,
-): string[] {
+export function headerList(headers: Loose, refuse: (reason: string, code?: string) => never): string[] {
   const list: string[] = [];
   for (const name in headers) {
     const value: unknown = headers[name];
     if (value === undefined || name === "content-length") continue;
     if (name === "connection" && !closesConnection(name, value)) continue;
-    if (REFUSED_HEADERS.has(name)) {
-      scope.logOnce(`The header ${name} is not sent, because the HTTP client manages its connections.`);
-      continue;
-    }
+    if (UNSENDABLE_HEADERS.has(name)) refuse(`the header ${name} is not supported`);
     if (!TOKEN.test(name)) refuse(`the name of a header ${REASON.forbiddenCharacter}`, "ERR_INVALID_HTTP_TOKEN");
     if (value === null) refuse(`header ${name} is null`);
     for (const each of Array.isArray(value) ? value : [value]) {

@@ -1,4 +1,4 @@
-// Starts the users of an Artillery file with JavaScript, and runs its `before` and `after`.
+// Starts the users of an Artillery file, and runs its `before` and `after`.
 
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";

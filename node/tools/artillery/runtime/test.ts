@@ -17,7 +17,9 @@ import { ARTILLERY_BUNDLE } from "../row.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
 import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";
+import { Networks } from "./networks.ts";
 import { type Fetch, Processor } from "./processor.ts";
+import { SocketLimit } from "./socket-limit.ts";
 
 /** A processor can make up URLs without end. Further ones share an operation, and are not warned about. */
 const MAX_NAMES = 1000;
@@ -61,7 +63,9 @@ export class Scope {
   readonly context: SessionContext;
   readonly resources: RunResources;
   readonly metrics: Metrics;
-  readonly network: Network | undefined;
+  readonly networks: Networks;
+  /** The users of this thread share `config.http.pool`, as those of a worker do under Artillery. */
+  readonly pool: SocketLimit | null;
   readonly timeoutSeconds: number;
   /** Artillery applies no plugin to `before` and `after`. */
   readonly plugins: Loose;
@@ -83,9 +87,9 @@ export class Scope {
     this.context = { ...context, targets: new AnyTarget(context.arena.series) };
     this.name = phase ?? plan.scenarios[context.scenario]!.name;
     this.metrics = new Metrics(context.arena.series, phase === null ? this.name : null);
-    // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool.
-    const tls = { ...plan.tls, resume: config["http"]?.pool !== undefined };
-    this.network = networkOf({ ...plan, tls }, resources);
+    this.networks = new Networks(plan, config, resources);
+    const pool: unknown = config["http"]?.pool;
+    this.pool = pool === undefined ? null : new SocketLimit(Math.max(0, Number(pool)) || Number.POSITIVE_INFINITY);
     this.networkOfFetch = networkOf({ ...plan, proxies: undefined }, resources);
     this.timeoutSeconds = Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS;
     this.plugins = phase === null ? (config["plugins"] ?? {}) : {};

@@ -32,7 +32,9 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
       user.scope.metrics.count("http.requests");
       user.scope.metrics.tick("http.request_rate");
     }
-    const exchange = await user.send(step, sendsCookies ? withCookies(request, user) : request);
+    const sent = sendsCookies ? withCookies(request, user) : request;
+    const takesTurns = isOfFlow && sent.http?.streams === undefined;
+    const exchange = await (takesTurns ? user.sendInTurn(step, sent) : user.send(step, sent));
     if (exchange.error !== null) {
       const reason = exchange.reason();
       throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);

@@ -9,6 +9,7 @@ import type { Session } from "../../../engine/session/session.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { MAX_CALLBACK_WAIT_MS, type Owner, owners } from "./processor.ts";
+import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
 import type { Scope } from "./test.ts";
 
@@ -67,6 +68,9 @@ export class User implements Iteration, Owner {
   readonly #requests = new Set<Promise<Exchange>>();
   /** These are the user's pauses, and the timers that watch its functions. */
   readonly #waits = new Set<NodeJS.Timeout>();
+  /** Each of these gives up a connection that the user holds or waits for. */
+  readonly #releases = new Set<() => void>();
+  #ownLimit: SocketLimit | undefined;
   #timers: Owner["timers"] | null = null;
   #startMs = 0;
   #hasEnded = false;
@@ -127,6 +131,18 @@ export class User implements Iteration, Owner {
     };
     this.session.send(operation, request, { onCapture() {}, onDone, onCutShort }, monotonicMs());
     return promise;
+  }
+
+  /** Without a pool, a user has one connection to each origin, on which even parallel steps take turns. */
+  async sendInTurn(operation: Operation, request: PreparedRequest): Promise<Exchange> {
+    if (this.isOver) return this.send(operation, request);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const release = (this.scope.pool ?? (this.#ownLimit ??= new SocketLimit(1))).take(request.origin, resolve);
+    this.#releases.add(release);
+    await promise;
+    const exchange = await this.send(operation, request);
+    if (this.#releases.delete(release)) release();
+    return exchange;
   }
 
   pause(durationMs: number): Promise<void> {
@@ -248,6 +264,8 @@ export class User implements Iteration, Owner {
     this.isOver = true;
     this.error = error;
     for (const timer of this.#waits) clearTimeout(timer);
+    for (const release of this.#releases) release();
+    this.#releases.clear();
   }
 
   #end(): void {

@@ -8,6 +8,7 @@ import type { Closure, Connection } from "../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../protocols/ws/driver.ts";
 import { CODES } from "../../../protocols/ws/frames.ts";
 import { SWITCHING_PROTOCOLS } from "../../../protocols/ws/handshake.ts";
+import { unsupportedSocketOptions } from "../plan/client-options.ts";
 import { artilleryErrorCode, FAILED_CAPTURE } from "../plan/names.ts";
 import { itemsOf, type Loose } from "./bundle.ts";
 import { applyCaptures, parsed } from "./captures.ts";
@@ -41,10 +42,12 @@ async function destinationOf(connect: unknown, user: User): Promise<Loose> {
   const { config } = user.scope;
   const own: Loose = isPlain(connect) ? connect : { target: connect };
   const { target = config["target"], headers = config["ws"]?.headers, subprotocols = config["ws"]?.subprotocols } = own;
+  // The options of a `connect` step replace those of `config.ws`.
+  const options: Loose = isPlain(connect) && !own["function"] ? own : config["ws"];
   const destination = {
     target: fill(target, user.context),
     subprotocols: [...itemsOf(subprotocols)],
-    options: headers === undefined ? {} : { headers: { ...headers } },
+    options: { ...options, ...(headers && { headers: { ...headers } }) },
   };
   if (own["function"]) await user.call(own["function"], [destination, user.context]);
   return destination;
@@ -125,26 +128,30 @@ class Link implements Adopter, Waiter {
     return this.#connection?.state === "open";
   }
 
-  async open({ target, subprotocols, options }: Loose): Promise<void> {
+  async open({ target, subprotocols, options = {} }: Loose): Promise<void> {
     const { scope } = this.#user;
     const refuse = (reason: string, code = reason): never => {
       throw new Failure(NAME, code, `not sent: ${reason}`);
     };
     const url = URL.parse(String(target).replace(/^http/, "ws"));
     if (url === null || !/^wss?:$/.test(url.protocol)) return refuse("the URL is not valid", `Invalid URL: ${target}`);
-    const named = Object.entries(options?.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
-    const { "sec-websocket-protocol": inHeader, ...headers } = Object.fromEntries(named);
+    const named = Object.entries(options.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
+    const { "sec-websocket-protocol": inHeader, upgrade: _, ...headers } = Object.fromEntries(named);
+    for (const key of unsupportedSocketOptions(options)) refuse(`the option ${key} is not supported`);
+    if (options.origin) headers["origin"] = options.origin;
+    if (options.auth) headers["authorization"] ??= `Basic ${Buffer.from(String(options.auth)).toString("base64")}`;
+    const compresses = Boolean(options.perMessageDeflate);
     const protocols = [...itemsOf(subprotocols), ...(inHeader?.split(",") ?? [])].map((name) => String(name).trim());
     const exchange = await this.#user.send(this.#handshake, {
       method: "GET",
       origin: url.origin,
       path: url.pathname + url.search,
-      headers: headerList(headers, this.#user, refuse),
+      headers: headerList(headers, refuse),
       body: null,
-      timeoutMs: scope.timeoutSeconds * 1000,
+      timeoutMs: Number(options.handshakeTimeout) || scope.timeoutSeconds * 1000,
       keepBody: true,
-      network: scope.network,
-      message: { awaitsReply: false, settings: { subprotocols: protocols, compresses: false, adopter: this } },
+      network: scope.networks.of(options, options.proxy?.url),
+      message: { awaitsReply: false, settings: { subprotocols: protocols, compresses, adopter: this } },
     });
     if (this.#connection !== null) return;
     if (exchange.status > 0) throw new Failure(NAME, `Unexpected server response: ${exchange.status}`);

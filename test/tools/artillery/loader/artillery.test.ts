@@ -161,6 +161,33 @@ describe("a command that takes an Artillery file", () => {
     assert.match(io.stderr.text, /:7:24 .*runs as a script/);
   });
 
+  it("refuses a setting that it cannot obey, of which convert only warns", async () => {
+    for (const [parts, expected] of [
+      [{ config: "plugins: { publish-metrics: [{ type: statsd }] }" }, /:3:14 .*would receive nothing/],
+      [{ config: "ws: { followRedirects: true }" }, /:3:9 .*not supported/],
+      [{ config: "http: { cookieJarOptions: { prefixSecurity: strict } }" }, /:3:\d+ .*cannot be strict/],
+      [{ step: "get: { url: /, https: { ciphers: a } }" }, /:7:\d+ .*ciphers: is not supported/],
+      [{ step: "post: { url: /, headers: { Expect: 100-continue } }" }, /:7:\d+ .*cannot be sent/],
+    ])
+      for (const [command, code] of Object.entries({ validate: 104, "artillery run": 1, convert: 0 })) {
+        const result = await runCli([...command.split(" "), fileWith(parts)]);
+        assert.match(result.err, expected);
+        assert.equal(result.code, code);
+      }
+    const off = ["--overrides", '{"config":{"plugins":{"slack":false}}}'];
+    assert.equal((await runCli(["validate", fileWith({ config: "plugins: { slack: {} }" }), ...off])).code, 0);
+  });
+
+  it("names an unknown variable and a host that is not allowed before it interprets the file", async () => {
+    const file = fileWith({
+      config: "variables: { a: 1 }",
+      step: "get: { url: 'http://127.0.0.2:1/{{ a }}{{ typo }}' }",
+    });
+    const { code, err } = await runCli(["artillery", "run", file, "--allow-target", "127.0.0.1"]);
+    assert.match(err, /^[^\n]*:7:9 .*nothing defines \{\{ typo \}\}.*\n.*may not be sent to 127\.0\.0\.2/);
+    assert.equal(code, 1);
+  });
+
   it("runs a payload without a header that is too large for a plan, which convert refuses", async () => {
     write("many.csv", Array.from({ length: 150_000 }, (_, i) => `user${i},${i}\n`).join(""));
     const parts = { config: "payload: { path: many.csv, fields: [a, b] }", step: "get: { url: '/{{ a }}/{{ b }}' }" };

@@ -2,24 +2,22 @@
 // runner. golden/record.ts has recorded what that runner does.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { describe, it } from "node:test";
+import { after, before, describe, it } from "node:test";
+import { FakeIo, runCli } from "../../../cli/fake-io.ts";
 import { loadswarmWith } from "../../../support/cli.ts";
+import { MAIN } from "../../../support/program.ts";
 import { CASES, RESULTS, observe } from "./golden/cases.ts";
 
 const { results } = JSON.parse(readFileSync(RESULTS, "utf8"));
 
-/** With this variable every file gets a processor, which tests the engine for scripts on all of them in some minutes. */
-const AS_SCRIPT =
-  process.env.GOLDEN_AS_SCRIPT === undefined ? [] : ["--overrides", '{"config":{"processor":"../data/hooks.cjs"}}'];
-
-/** The manual lists these differences in the counters. */
-const DIFFERS = {
-  "requests/redirects.yml": "^(histogram )?http",
-  "verdicts/expect-ends-user.yml": "errors|metrics-by-endpoint",
-  "processors/hooks.yml": "downloaded_bytes",
-  "processors/module.yml": "downloaded_bytes",
-};
+/** A plan cannot do what these files say. The manual lists that, and the differences in the counters. */
+const NOT_AS_PLAN = /^processors|\/(?:pool|redirects|client-options|absent|think)\./;
+const DIFFERS_AS_PLAN = { "verdicts/expect-ends-user.yml": /downloaded_bytes|errors|metrics-by-endpoint/ };
+/** Artillery does not count the bytes of a compressed body, which the other files receive. */
+const COUNTS_BYTES = /^processors\/(?!hooks\.|module\.)/;
 
 function without(result, pattern) {
   return {
@@ -28,19 +26,33 @@ function without(result, pattern) {
   };
 }
 
+async function compare(name, flags, differs = /downloaded_bytes/) {
+  const isPlan = flags[0] === "--to";
+  let printed = "";
+  const observed = await observe(name, async (args, env) => {
+    const line = ["artillery", ...args, ...flags];
+    // A command that only follows a run needs no process of its own.
+    const { code, stderr, err } = await (isPlan ? runCli(line, new FakeIo(env)) : loadswarmWith(env, ...line));
+    printed = stderr ?? err;
+    return code;
+  }).catch((error) => assert.fail(`${error.message}\n${printed}`));
+  assert.deepEqual(without(observed, differs), without(results[name], differs));
+  assert.equal(printed.includes("runs as a plan"), isPlan);
+}
+
 describe("an Artillery file does what it does under Artillery", { concurrency: 3 }, () => {
-  for (const name of CASES) {
-    it(name, async () => {
-      let printed = "";
-      const observed = await observe(name, async (args, env) => {
-        const { code, stderr } = await loadswarmWith(env, "artillery", ...args, ...AS_SCRIPT, "--workers", "1");
-        printed = stderr;
-        return code;
-      }).catch((error) => assert.fail(`${error.message}\n${printed}`));
-      const isExact = name.startsWith("processors/");
-      const own = isExact || AS_SCRIPT.length === 0 ? DIFFERS[name] : undefined;
-      const differs = new RegExp(`${own ?? "^$"}${isExact ? "" : "|downloaded_bytes"}`);
-      assert.deepEqual(without(observed, differs), without(results[name], differs));
-    });
-  }
+  for (const name of CASES)
+    it(name, () => compare(name, ["--workers", "1"], COUNTS_BYTES.test(name) ? /^$/ : undefined));
+});
+
+describe("so does its plan, on an agent that runs no scripts", { concurrency: 6 }, () => {
+  let agent, api;
+  before(async () => {
+    const flags = "--listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --history-runs 0 --json";
+    agent = spawn(process.execPath, [MAIN, "agent", ...flags.split(" ")], { stdio: ["ignore", "pipe", "ignore"] });
+    ({ api } = JSON.parse(String((await once(agent.stdout, "data"))[0])));
+  });
+  after(() => agent.kill("SIGKILL"));
+  for (const name of CASES.filter((each) => !NOT_AS_PLAN.test(each)))
+    it(name, () => compare(name, ["--to", api], DIFFERS_AS_PLAN[name]));
 });

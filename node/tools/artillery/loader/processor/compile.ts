@@ -38,6 +38,10 @@ export function findProcessor(path: string): string | null {
  * @throws LoadswarmError SCRIPT_FAILED, PLAN_INVALID
  */
 export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
+  if (entry === null) {
+    const map = '{"version":3,"sources":[],"names":[],"mappings":""}';
+    return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], refused: new Map(), usesFs: false };
+  }
   const forNode = await bundle(entry, folder, isConfined, "node");
   if (forNode.refused.size === 0) return forNode;
   // A package such as axios has a build for browsers, which uses `fetch` in place of Node's modules.
@@ -45,10 +49,9 @@ export async function compileProcessor(entry: string | null, folder: string, isC
   return forBrowsers.refused.size < forNode.refused.size ? forBrowsers : forNode;
 }
 
-async function bundle(entry: string | null, folder: string, isConfined: boolean, host: string): Promise<Compiled> {
+async function bundle(entry: string, folder: string, isConfined: boolean, host: string): Promise<Compiled> {
   const imports = new Imports(folder, isConfined);
-  const contents =
-    entry === null ? `${HOST}.done({});` : `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
+  const contents = `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
   const { outputFiles, metafile } = await build({
     stdin: { contents, resolveDir: folder },
     absWorkingDir: folder,

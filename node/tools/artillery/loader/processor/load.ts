@@ -1,4 +1,4 @@
-// Loads an Artillery file with JavaScript as a script. Its flows travel as they are written, with the compiled processor.
+// Loads an Artillery file as a script. Its flows travel as they are written, with the compiled processor.
 
 import { basename, dirname, extname, relative, resolve } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
@@ -65,7 +65,6 @@ export async function loadWithProcessor(
   const variables = builtInVariables(script, flags);
   const config = configOf(written, variables, system, configAt);
   checkKeys(written, flags.command !== undefined, configAt);
-  configAt.below("ws").noteOthers(mapOf(written["ws"]), ["headers", "subprotocols", "timeout"]);
   checkTarget(written, script.environment, configAt);
   const survey = new Survey(written);
   const flows = flowsOf(script.values, flags["scenario-name"] ?? null, env, survey, at);
@@ -75,17 +74,13 @@ export async function loadWithProcessor(
   const files = new RunFiles(folder, context.origin !== "user", maxFilesBytes);
   const mediaTypes = addListedFiles(config["includeFiles"], survey, files, configAt.below("includeFiles"));
   const tls = tlsWithFiles(config, script.file, files, configAt);
-  throwRefusals(script, at);
-  const { compiled, init } = await inspect(
-    entry,
-    folder,
-    { system, usesFakeData: "fake-data" in mapOf(config["plugins"]) },
-    files,
-    context,
-  );
+  throwRefusals(script, at.notes);
+  const usesFakeData = "fake-data" in mapOf(config["plugins"]);
+  const { compiled, init } = await inspect(entry, folder, { system, usesFakeData }, files, context);
   survey.checkFunctions(init.functions, entry && basename(entry));
   const code = [...compiled.sources.values()].join("\n");
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
+  if (entry === null) survey.checkVariables([script.values, variables]);
   noteUnavailable(compiled, code, configAt.below("processor"));
   const sent = picked(system, [...init.read, ...variablesIn(JSON.stringify(flows) + code)]);
   if (context.origin === "agent") checkShared(JSON.stringify(written), sent, configAt);
@@ -119,7 +114,8 @@ export async function loadWithProcessor(
   };
   const contents = { ...Object.fromEntries(files.contents), [ARTILLERY_BUNDLE]: Buffer.from(JSON.stringify(bundle)) };
   const loaded = planOf(script, at.gives(plan), withBlobs(JSON.stringify(plan), contents, maxFilesBytes), at, context);
-  return { ...loaded, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
+  const origins = survey.originsWith({ $env: system, $processEnvironment: system });
+  return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
 }
 
 function builtInVariables({ file, environment }: Script, flags: ArtilleryFlags): Loose {
@@ -201,6 +197,8 @@ async function inspect(
   files: RunFiles,
   { origin, log }: Context,
 ): Promise<{ compiled: Compiled; init: InitOutput }> {
+  if (entry === null && !input.usesFakeData)
+    return { compiled: await compileProcessor(null, folder, true), init: { functions: [], fakes: [], read: [] } };
   // The sandbox starts while the compiler works.
   const job = new Job<InitInput, InitOutput, LogLine>(new URL("./init-job.ts", import.meta.url));
   const open = (path: string): Uint8Array => {
@@ -281,13 +279,17 @@ function planOf(
   at: Place,
   { warn }: Context,
 ) {
-  throwRefusals(script, at);
+  throwRefusals(script, at.notes);
   const parsed = parsePlan(document);
   if (!parsed.ok)
     throw errorOf(
       script,
       parsed.faults.map(({ path, message }) => ({ path: originOf(plan, at, path), message, isRefusal: true })),
     );
-  for (const warning of placed(script, at.notes)) warn(warning);
+  for (const warning of placed(
+    script,
+    at.notes.filter(({ needsScript }) => !needsScript),
+  ))
+    warn(warning);
   return { plan: parsed.plan, document: parsed.document, blobs, warnings: [] };
 }

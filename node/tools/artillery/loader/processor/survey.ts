@@ -1,4 +1,4 @@
-// Walks the flows of an Artillery file with JavaScript. It refuses what cannot run, and lists what they need.
+// Walks the flows of an Artillery file that runs as a script. It refuses what cannot run, and lists what they need.
 
 import { METHODS } from "../../../../plan/protocols/http.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -7,6 +7,8 @@ import { durationMsOf } from "../../plan/names.ts";
 import type { Loose } from "../../runtime/bundle.ts";
 import { compileExpression } from "../../runtime/expression.ts";
 import { EXPECTATIONS } from "../../runtime/plugins.ts";
+import { fill } from "../../runtime/templates.ts";
+import { checkRequestOptions, checkSocketOptions } from "../client-options.ts";
 import type { Place } from "../notes.ts";
 import { HOOKS, REQUEST_KEYS } from "../request.ts";
 import { engineOf } from "../scenarios.ts";
@@ -22,8 +24,11 @@ export class Survey {
   /** A loop has nothing but one of these `whileTrue` functions to end it. */
   readonly #soleEnds: string[] = [];
   readonly #hasExpect: boolean;
+  readonly #urls: unknown[];
+  readonly #sends: { readonly text: string; readonly at: Place }[] = [];
 
   constructor(config: Values) {
+    this.#urls = [config["target"]];
     this.#hasExpect = "expect" in mapOf(config["plugins"]);
   }
 
@@ -55,6 +60,27 @@ export class Survey {
     }
   }
 
+  /** Warns of each variable whose name stands nowhere in `test` but in templates. Only a processor could set it. */
+  checkVariables(test: unknown): void {
+    const words = new Set([
+      "target",
+      ...JSON.stringify(test)
+        .replace(/\{\{[^{}]*\}\}/g, "")
+        .split(/\W+/),
+    ]);
+    for (const { text, at } of this.#sends)
+      for (const [whole, name] of text.matchAll(/\{\{\s*(\w+)[^{}]*\}\}/g))
+        if (!words.has(name!)) at.note(`nothing defines ${whole}, so it is undefined, as it is under Artillery`);
+  }
+
+  /** Returns the origins of the target and of the absolute URLs, as far as these variables tell them. */
+  originsWith(vars: Loose): string[] {
+    const starts = this.#urls.map((url) => /^(?:\w+:\/\/)?[^/?#]*/.exec(String(url))![0]);
+    const known = starts.filter((start) => !/\{\{(?!\s*\$(?:env|processEnvironment)\.)/.test(start));
+    const origins = known.map((start) => URL.parse(fill(start, { vars, funcs: {} }))?.origin ?? "null");
+    return [...new Set(origins)].filter((origin) => origin !== "null");
+  }
+
   #call(names: unknown, at: Place): void {
     for (const name of listOf(names)) if (!hasTemplate(name)) this.#calls.push({ name: String(name), at });
   }
@@ -81,6 +107,7 @@ export class Survey {
       this.hasEndlessLoop ||= isEndless;
       if (!isEndless && (step["over"] || step["count"] || -1) === -1) this.#soleEnds.push(String(step["whileTrue"]));
     } else at.noteOthers(step, [key, ...(key === "think" ? ["jitter"] : key === "parallel" ? ["limit"] : [])]);
+    if (key !== "loop" && key !== "parallel") this.#sends.push({ text: JSON.stringify(step), at: place });
     if (key === "loop" || key === "parallel") this.#steps(value, engine, place);
     else if (key === "function") {
       if (typeof value === "string") this.#calls.push({ name: value, at: place });
@@ -89,7 +116,8 @@ export class Survey {
       if (durationMsOf(value) === null && !hasTemplate(value))
         place.refuse("must be a number of seconds or a duration such as 500ms");
     } else if (engine === "ws" && key === "connect") {
-      place.noteOthers(mapOf(value), ["target", "headers", "subprotocols", "function"]);
+      checkSocketOptions(mapOf(value), ["target", "function"], place);
+      this.#urls.push(isMap(value) ? value["target"] : value);
       this.#call(mapOf(value)["function"], place.below("function"));
     } else if (engine === "http" && (METHODS as readonly string[]).includes(key)) this.#request(value, place);
     else if (key !== "log" && !(engine === "ws" && (key === "send" || key === "wait")))
@@ -100,6 +128,8 @@ export class Survey {
   #request(written: unknown, at: Place): void {
     const options = isMap(written) ? written : { url: written };
     if (!(options["url"] || options["uri"])) at.refuse("needs a url");
+    this.#urls.push(options["url"] || options["uri"]);
+    checkRequestOptions(options, at);
     if (options["beforeRequest"] === undefined && options["afterResponse"] === undefined)
       at.noteOthers(options, REQUEST_KEYS);
     for (const hook of HOOKS.filter((each) => each in options)) {

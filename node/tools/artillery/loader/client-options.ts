@@ -1,0 +1,47 @@
+// Checks the options and headers that Artillery hands on to its clients. Each is obeyed, by a script at least, or refused.
+
+import { UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
+import { REQUEST_OPTIONS, SOCKET_OPTIONS, TLS_OPTIONS, unsupportedSocketOptions } from "../plan/client-options.ts";
+import type { Place } from "./notes.ts";
+import { mapOf, type Values } from "./values.ts";
+
+/** The cookie jar is as lenient as the options of tough-cookie can make it, and cannot be made stricter by these. */
+const STRICTER_JAR = { allowSpecialUseDomain: false, prefixSecurity: "strict" };
+
+export function checkClients(config: Values, at: Place): void {
+  const http = mapOf(config["http"]);
+  if (http["pool"]) at.below("http", "pool").noteForPlan("the plan's users share connections, but without this limit");
+  for (const [key, value] of Object.entries(STRICTER_JAR))
+    if (mapOf(http["cookieJarOptions"])[key] === value)
+      at.below("http", "cookieJarOptions", key).refuseRun(`cannot be ${value}`);
+  checkHeaders(mapOf(config["defaults"]), at.below("defaults"));
+  checkHeaders(mapOf(http["defaults"]), at.below("http", "defaults"));
+  checkSocketOptions(mapOf(config["ws"]), ["timeout"], at.below("ws"));
+}
+
+export function checkRequestOptions(options: Values, at: Place): void {
+  needScriptFor(REQUEST_OPTIONS, options, at);
+  checkHeaders(options, at);
+  for (const key of Object.keys(mapOf(options["https"])).filter((each) => !TLS_OPTIONS.includes(each)))
+    at.below("https", key).refuseRun(`is not supported; https takes ${TLS_OPTIONS.join(", ")}`);
+}
+
+/** `own` are the keys that Artillery itself reads in this place. */
+export function checkSocketOptions(options: Values, own: readonly string[], at: Place): void {
+  needScriptFor(SOCKET_OPTIONS, options, at);
+  at.noteOthers(options, ["headers", "subprotocols", ...own, ...SOCKET_OPTIONS]);
+  for (const key of unsupportedSocketOptions(options)) at.below(key).refuseRun("is not supported for a WebSocket");
+  for (const key of Object.keys(mapOf(options["proxy"])).filter((each) => each !== "url"))
+    at.below("proxy", key).refuseRun("is not supported; a proxy takes only its url, which may have credentials");
+}
+
+function needScriptFor(keys: readonly string[], options: Values, at: Place): void {
+  for (const key of keys)
+    if (key === "rejectUnauthorized" ? options[key] === false : options[key])
+      at.below(key).noteForPlan("has no effect in the plan");
+}
+
+function checkHeaders({ headers }: Values, at: Place): void {
+  for (const name of Object.keys(mapOf(headers)).filter((each) => UNSENDABLE_HEADERS.has(each.toLowerCase())))
+    at.below("headers", name).refuseRun("cannot be sent, because loadswarm frames its requests itself; remove it");
+}
