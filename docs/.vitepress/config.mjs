@@ -13,13 +13,16 @@ function entryOf(page) {
 }
 
 /**
- * A folder of the same name holds a page's subpages.
+ * A folder of the same name holds a page's subpages, which are in the order of the page's table of them.
  * @param {string} page
  */
 function withSubpages(page) {
   if (!existsSync(join(DOCS, page))) return entryOf(page);
-  const items = readdirSync(join(DOCS, page)).map((file) => entryOf(`${page}/${file.replace(/\.md$/, "")}`));
-  const own = existsSync(join(DOCS, `${page}.md`)) ? entryOf(page) : { text: "Decisions" };
+  const text = existsSync(join(DOCS, `${page}.md`)) ? readFileSync(join(DOCS, `${page}.md`), "utf8") : "";
+  const items = readdirSync(join(DOCS, page))
+    .toSorted((a, b) => text.indexOf(`/${a})`) - text.indexOf(`/${b})`))
+    .map((file) => entryOf(`${page}/${file.replace(/\.md$/, "")}`));
+  const own = text === "" ? { text: "Decisions" } : entryOf(page);
   return { ...own, collapsed: true, items };
 }
 
@@ -46,10 +49,38 @@ function linkToRepository({ tokens, env }) {
   }
 }
 
+/** Gives each cell the heading of its column, which style.css shows where a table's rows are stacked. */
+function labelCells({ tokens }) {
+  let [headings, column] = [[], 0];
+  for (const [i, token] of tokens.entries()) {
+    if (token.type === "table_open") headings = [];
+    if (token.type === "tr_open") column = 0;
+    if (token.type === "th_open") headings.push(tokens[i + 1].children.map(({ content }) => content).join(""));
+    if (token.type === "td_open") token.attrSet("data-heading", headings[column++]);
+  }
+}
+
+/** People search with whole questions. These functions are sent to the browser as text, so they can use nothing else. */
+const miniSearch = {
+  options: {
+    processTerm(term) {
+      const common = /^(an?|and|are|be|can|do|does|for|from|how|i|in|is|it|my|not|of|on|the|to|what|when|why|with)$/i;
+      return common.test(term) ? null : term.toLowerCase().replace(/(?<=\w\w[^s])s$/, "");
+    },
+  },
+  searchOptions: {
+    fuzzy: (term) => (term.length > 5 ? 0.2 : false),
+    prefix: (term) => term.length > 2,
+    boost: { title: 3, text: 2, titles: 1 },
+    boostDocument: (id) => (id.includes("/internals/") ? 0.3 : id.includes("/troubleshooting") ? 1.5 : 1),
+  },
+};
+
 export default {
   title: "loadswarm",
   description: "A load tester made of identical agents, with no orchestrator.",
   base,
+  head: [["style", {}, readFileSync(join(DOCS, ".vitepress/style.css"), "utf8")]],
   srcExclude: [".vitepress/**"],
   markdown: {
     // The pages have no HTML, and their braces are loadswarm's templates.
@@ -64,10 +95,15 @@ export default {
           .replaceAll(" ", "-"),
     },
     config(markdown) {
+      // Without HTML, the comments around generated parts would be shown as text.
+      markdown.core.ruler.before("block", "comments", (state) => {
+        state.src = state.src.replace(/^<!--.*-->$/gm, "");
+      });
       markdown.core.ruler.push("repository", linkToRepository);
+      markdown.core.ruler.push("cells", labelCells);
       const render = markdown.renderer.render.bind(markdown.renderer);
       markdown.renderer.render = (...all) => `<div v-pre>${render(...all)}</div>`;
     },
   },
-  themeConfig: { sidebar, search: { provider: "local" }, outline: [2, 3] },
+  themeConfig: { sidebar, search: { provider: "local", options: { miniSearch } }, outline: [2, 3] },
 };
