@@ -1,4 +1,4 @@
-// Runs the plan that opens each page of docs/plans, and the example k6 script, against the demo target.
+// Runs the plan that opens each page of docs/plans, and the examples for k6 and Artillery, against the demo target.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -31,4 +31,13 @@ it("examples/shop/shop.js logs in once, and then searches and opens a product in
   assert.equal(code, 0, stdout + stderr);
   const { logins, searches, views } = (await (await fetch(`${target.url}/stats`)).json()).shop;
   assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 2, views: 2 });
+});
+
+it("a user of examples/shop/artillery.yml logs in, searches and opens a product", async () => {
+  await fetch(`${target.url}/reset`, { method: "POST" });
+  const flags = ["--target", target.url, "--solo"];
+  const { code, stdout, stderr } = await loadswarm("artillery", "run", "examples/shop/artillery.yml", ...flags);
+  assert.equal(code, 0, stdout + stderr);
+  const { logins, searches, views } = (await (await fetch(`${target.url}/stats`)).json()).shop;
+  assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 1, views: 1 });
 });

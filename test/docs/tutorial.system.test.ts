@@ -1,15 +1,19 @@
-// Follows docs/tutorial.md in one shell, and compares what it prints with the output that the page shows.
-// The one block marked `bash` installs the package, which the tests in test/package cover.
+// Follows docs/tutorial.md in one shell with the installed package, and compares what it prints with what the page shows.
 
 import assert from "node:assert/strict";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { it } from "node:test";
-import { read, ROOT } from "../conventions/repository.ts";
+import { read } from "../conventions/repository.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
+import { installedPackage } from "../support/installed-package.ts";
 import { freePort } from "../support/nginx.ts";
+import { LOCUST_2 } from "../support/python.ts";
+import { StallDetector } from "../support/stall-detector.ts";
 
 const SEPARATOR = "=== next block ===";
+/** A stall of this length can let leases lapse, and so lose more load than the killed agent does. */
+const STALL_MS = 500;
 
 /** Returns the page's code blocks, with free ports in place of the default ones. */
 function blocksWith(ports) {
@@ -17,52 +21,69 @@ function blocksWith(ports) {
   return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([, language, text]) => ({ language, text }));
 }
 
-/** A plan names its file in its first line. Each block of output ends the part that it is compared with. */
-function commandsOf({ language, text }) {
-  if (language === "yaml") return `cat > ${/^# (\S+)/.exec(text)[1]} <<'END'\n${text}END\n`;
-  if (language === "text") return `echo '${SEPARATOR}'\n`;
-  return language === "sh" ? text : "";
+/** Each block of output ends the part that it is compared with, and notes what the target has counted by then. */
+function scriptOf(blocks, ports) {
+  const count = `echo "$(curl -sf http://127.0.0.1:${ports[8080]}/stats)" >> ../counts; echo '${SEPARATOR}'\n`;
+  const [copy, ...rest] = blocks.map(({ language, text }) => (language === "sh" ? text : count));
+  // Of the tutorial's commands, only status relies on the API's default port.
+  const others = rest.join("").replaceAll("loadswarm status", `$& --to http://127.0.0.1:${ports[7480]}`);
+  return `${copy}sed -i s/:8080/:${ports[8080]}/ *.js *.py *.yml\n${others}`;
 }
 
-/** Leaves out what differs between runs: ids, measured numbers, padding, and the late arrivals of a busy machine. */
+/** Leaves out what differs between runs: ids, measured numbers and padding. */
 function shapeOf(line) {
   if (line.startsWith("exit code")) return line;
-  // On a busy machine the verdict names a shortage of CPU beside the lost agent, or in its place.
-  if (/^INCOMPLETE: .*% of the load was not sent/.test(line)) return "INCOMPLETE: load was not sent";
-  return line
-    .replace(/12D3\w+|shop-\w+-\w+/g, "ID")
-    .replace(/ \(\d+ made up\)/, "")
-    .replace(/(?<=dropped \d+) .*/, "")
-    .replace(/\b\d[\d.]*(ms|s)?/g, "N")
-    .replace(/\s+/g, " ")
-    .trim();
+  return (
+    line
+      // The verdict has this form if the lost agent had a few more VUs than its third.
+      .replace(/^INCOMPLETE: (.*); main cause: (.*)/, "INCOMPLETE: $2, so $1")
+      .replace(/shop-\w+-\w+/g, "ID")
+      .replace(/\b\d[\d.]*(ms|s)?/g, "N")
+      .replace(/\s+/g, " ")
+      .trim()
+  );
 }
 
-it("the tutorial works as it is written, and prints what it shows", async () => {
+/** A line that ends with an ellipsis shows only a beginning. */
+function isAmong(shapes, line) {
+  const shape = shapeOf(line);
+  return shapes.some((each) => (shape.endsWith("…") ? each.startsWith(shape.slice(0, -1)) : each === shape));
+}
+
+it("the tutorial works as it is written, and prints what it shows", LOCUST_2, async (t) => {
   const ports = { 8080: await freePort(), 7400: await freePort(), 7480: await freePort() };
   const blocks = blocksWith(ports);
   const folder = temporaryFolder();
-  symlinkSync(join(ROOT, "node/package/launcher.mjs"), join(folder, "loadswarm"));
-  const preamble = `cd ${folder}; export PATH=${folder}:$PATH LOADSWARM_TO=http://127.0.0.1:${ports[7480]}\n`;
-  // The target's own count is taken before the page's last block ends it.
-  const count = `curl -sf -o stats.json http://127.0.0.1:${ports[8080]}/stats\n`;
-  writeFileSync(join(folder, "tutorial.sh"), preamble + blocks.map(commandsOf).toSpliced(-1, 0, count).join(""));
+  const { launcher, env } = await installedPackage();
+  symlinkSync(launcher, join(folder, "loadswarm"));
+  const preamble = `cd ${folder}; export PATH=${folder}:${dirname(LOCUST_2.python)}:$PATH XDG_CACHE_HOME=${env.XDG_CACHE_HOME}
+    export npm_config_prefix=${launcher.split("/lib/node_modules/")[0]}\n`;
+  writeFileSync(join(folder, "tutorial.sh"), preamble + scriptOf(blocks, ports));
+  const stalls = new StallDetector();
+  t.after(() => stalls.stop());
   // At its limit, `timeout` ends the whole process group, and so the target and the agents.
-  const { code, stdout } = await shell(`timeout 240 bash ${folder}/tutorial.sh 2>&1`);
+  const { code, stdout } = await shell(`timeout 300 bash ${folder}/tutorial.sh 2>&1`);
   assert.equal(code, 0, stdout);
 
   const printed = stdout.split(SEPARATOR);
+  const ofSwarm = printed.at(-2);
+  const hasStalled = Array.from({ length: 60 }, (_, ago) => stalls.worstMs(Date.now() / 1000 - ago)).some(
+    (ms) => ms >= STALL_MS,
+  );
+  if (hasStalled) t.diagnostic("The machine stalled, so the last verdict may name another cause.");
   for (const [i, { text }] of blocks.filter(({ language }) => language === "text").entries()) {
     const shapes = printed[i].split("\n").map(shapeOf);
-    const missing = text.split("\n").filter((line) => line.trim() !== "…" && !shapes.includes(shapeOf(line)));
+    const shown = hasStalled ? text.replace(/(?<=^INCOMPLETE: ).*/, "…") : text;
+    const missing = shown.split("\n").filter((line) => !isAmong(shapes, line));
     assert.deepEqual(missing, [], printed[i]);
   }
+  assert.match(printed[0], /Aggregated +[1-9]\d* +0\(/);
+  assert.match(printed[0], /http\.codes\.200: \.+ [1-9]/);
 
-  const ledger = /ledger +scheduled 1000 = started (\d+) .*?lost (\d+)/s.exec(printed.at(-2));
-  // The shop counts only searches with a login, which are one of `debug` and those of the swarm. The killed agent may
-  // have sent some that it never reported.
-  const [started, lost] = ledger.slice(1).map(Number);
-  const reported = Number(/GET \/shop\/products\S* +(\d+)/.exec(printed.at(-2))[1]);
-  const searches = JSON.parse(readFileSync(join(folder, "stats.json"), "utf8")).shop.searches - 1;
-  assert.ok(lost > 0 && reported <= searches && searches <= started + lost, `${searches} searches\n${printed.at(-2)}`);
+  // The killed agent may have sent searches that it never reported, and a VU sends at most five a second.
+  const counts = readFileSync(join(folder, "counts"), "utf8").trim().split("\n");
+  const [before, after] = counts.slice(-2).map((line) => JSON.parse(line).shop.searches);
+  const unreported = after - before - Number(/^ +search +(\d+)/m.exec(ofSwarm)[1]);
+  const lostSeconds = Number(/VU-seconds planned 750 = .* lost ([\d.]+)/.exec(ofSwarm)[1]);
+  assert.ok(unreported >= 0 && unreported <= 5 * lostSeconds, `${unreported} searches were not reported\n${ofSwarm}`);
 });
