@@ -32,9 +32,9 @@ it("every command in the manual exists and has the options that are shown", asyn
   }
 });
 
-it("the README's plan is valid", async () => {
-  const file = join(temporaryFolder(), "readme.yaml");
-  writeFileSync(file, blocksOf("README.md", "yaml")[0]!);
+it("the first plan of the manual is valid", async () => {
+  const file = join(temporaryFolder(), "plan.yaml");
+  writeFileSync(file, blocksOf("docs/plans.md", "yaml")[0]!);
   const { code, stderr } = await loadswarm("validate", file);
   assert.equal(code, 0, stderr);
 });
