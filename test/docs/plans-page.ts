@@ -6,6 +6,7 @@ import { FUNCTIONS } from "../../node/plan/syntax/functions.ts";
 import { BUILTINS } from "../../node/plan/syntax/template.ts";
 import { AGGREGATORS, BY_SCENARIO_ONLY, type MetricName, METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { DURATION_PATTERN, formatDuration, RATE_PATTERN } from "../../node/plan/syntax/units.ts";
+import { code, listOf, table } from "./markdown.ts";
 import { fillSections } from "./pages.ts";
 import { render as renderSchema } from "./plan-schema-page.ts";
 
@@ -89,14 +90,7 @@ const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
   durationMs: "Length of a run, and of any duration",
 };
 
-const code = (value: unknown) => `\`${String(value)}\``;
 const number = (value: number) => value.toLocaleString("en");
-
-function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [columns, columns.map(() => "---"), ...rows]
-    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
-    .join("\n");
-}
 
 /** Returns the alternative shapes of a value, or the schema itself if it has only one. */
 function shapesOf(schema: JsonSchema): JsonSchema[] {
@@ -122,55 +116,95 @@ function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }:
   if (choices !== undefined) return choices.length > 5 ? "string" : choices.map(code).join(", ");
   // Large upper bounds are listed under "Limits" instead.
   if (type === "integer") return maximum! > 1000 ? `integer ≥ ${minimum}` : `integer ${minimum}–${maximum}`;
-  return type === "object" ? "map" : type === "array" ? "list" : String(type ?? "any");
+  return type === "object" ? "map" : type === "array" ? "list" : [type ?? "any"].flat().join(", ");
 }
 
-/** Returns one row per key. A description's final "Default: …" sentence becomes the default column. */
+/** Returns one row per key. */
 function keyRows(map: JsonSchema, keys = Object.keys(map.properties!), prefix = ""): string[][] {
   return keys.map((key) => {
     const schema = map.properties![key]!;
-    const [, description, fallback] = /^(.*?)(?: Default: (.*)\.)?$/.exec(schema.description!)!;
-    return [
-      code(prefix + key),
-      typeOf(schema),
-      map.required?.includes(key) ? "required" : (fallback ?? ""),
-      description!,
-    ];
+    const required = map.required?.includes(key) ? "Required. " : "";
+    return [code(prefix + key), typeOf(schema), required + schema.description!];
   });
 }
 
-const keyTable = (rows: readonly string[][]) => table(["Key", "Type", "Default", "Description"], rows);
+/** Returns the rows of a map, followed by those of the maps under its `nested` keys. */
+function rowsWith(map: JsonSchema, ...nested: string[]): string[][] {
+  const inner = nested.flatMap((key) => {
+    const shape = shapesOf(map.properties![key] ?? {}).find(({ properties }) => properties !== undefined);
+    return shape === undefined ? [] : keyRows(shape, undefined, `${key}.`);
+  });
+  return [...keyRows(map), ...inner];
+}
+
+const keyTable = (rows: readonly string[][]) => table(["Key", "Type", "Description"], rows);
+
+/** Returns a function that writes a sequence of tables, and only names a key whose row is in an earlier one. */
+function tablesWithoutRepeats(): (rows: readonly string[][]) => string {
+  const latest = new Map<string, string>();
+  return (rows) => {
+    const repeats = rows.filter((row) => latest.get(row[0]!) === row.join());
+    for (const row of rows) latest.set(row[0]!, row.join());
+    const note = repeats.length === 0 ? "" : `\n\nAs above: ${listOf(repeats.map(([key]) => key!))}.`;
+    return keyTable(rows.filter((row) => !repeats.includes(row))) + note;
+  };
+}
+
 const keysExcept = (map: JsonSchema, except: readonly string[]) =>
   Object.keys(map.properties!).filter((key) => !except.includes(key));
 
 function scenarioSections(executors: readonly JsonSchema[]): Record<string, string> {
   const first = executors[0]!;
   const common = Object.keys(first.properties!).filter((key) => executors.every((each) => key in each.properties!));
+  const [executorTable, loginTable] = [tablesWithoutRepeats(), tablesWithoutRepeats()];
   const sections = executors.map((executor) => {
     const stage = executor.properties!["stages"]?.items;
     const rows = keyRows(executor, keysExcept(executor, common));
     if (stage !== undefined) {
       rows.splice(rows.findIndex(([key]) => key === code("stages")) + 1, 0, ...keyRows(stage, undefined, "stages[]."));
     }
-    return `### ${executor.properties!["executor"]!.const}\n\n${executor.description}\n\n${keyTable(rows)}`;
+    return `### ${executor.properties!["executor"]!.const}\n\n${executor.description}\n\n${executorTable(rows)}`;
   });
   return {
     scenario: keyTable(keyRows(first, common.toSpliced(common.indexOf("executor"), 1))),
     executors: sections.join("\n\n"),
     http: keyTable(keyRows(first.properties!["http"]!)),
-    mqtt: keyTable(keyRows(shapesOf(first.properties!["mqtt"]!)[0]!)),
+    connections: ["MQTT", "NATS", "AMQP", "Kafka", "Redis"]
+      .map((name) => {
+        const settings = shapesOf(first.properties![name.toLowerCase()]!)[0]!;
+        return `## ${name} settings\n\n${loginTable(rowsWith(settings, "will"))}`;
+      })
+      .join("\n\n"),
   };
+}
+
+const STEP_TITLES = {
+  grpc: "gRPC calls",
+  ws: "WebSocket steps",
+  sse: "Server-sent events",
+  send: "TCP, TLS and UDP messages",
+  publish: "Publishing to a broker",
+  subscribe: "Subscriptions",
+  redis: "Redis commands",
+  think: "Pauses",
+};
+
+/** The names of all steps mean the same, and differ only in their defaults. */
+function withShortName([key, type, description]: string[]): string[] {
+  return [key!, type!, key === code("name") ? description!.replace(/^.* (?=Default: )/, "") : description!];
 }
 
 function stepSections(step: JsonSchema): Record<string, string> {
   const request = shapeWithKey(step, "get");
   const { expect, capture } = request.properties!;
   const otherMethods = METHODS.filter((method) => method !== "get");
+  const stepTable = tablesWithoutRepeats();
+  const stepRows = (key: string) => rowsWith(shapeWithKey(step, key), "stream", "wait", "until").map(withShortName);
   return {
-    request: keyTable(keyRows(request, keysExcept(request, otherMethods))),
-    ...Object.fromEntries(
-      ["think", "grpc", "send", "publish"].map((key) => [key, keyTable(keyRows(shapeWithKey(step, key)))]),
-    ),
+    request: stepTable(keyRows(request, keysExcept(request, otherMethods))),
+    steps: Object.entries(STEP_TITLES)
+      .map(([key, title]) => `## ${title}\n\n${stepTable(stepRows(key))}`)
+      .join("\n\n"),
     choose: keyTable([
       ...keyRows(shapeWithKey(step, "choose")),
       ...keyRows(shapeWithKey(step, "choose").properties!["choose"]!.items!, undefined, "choose[]."),
@@ -184,10 +218,11 @@ function stepSections(step: JsonSchema): Record<string, string> {
 }
 
 export function render(): string {
-  const { start, scenarios, data, thresholds } = ROOT.properties!;
+  const { scenarios, data, thresholds } = ROOT.properties!;
   const executors = shapesOf(scenarios!.additionalProperties!);
+  const dataTable = tablesWithoutRepeats();
   return fillSections(FILE, {
-    plan: keyTable([...keyRows(ROOT), ...keyRows(start!, undefined, "start.")]),
+    plan: keyTable(rowsWith(ROOT, "start", "observe", "proxies")),
     ...scenarioSections(executors),
     ...stepSections(executors[0]!.properties!["flow"]!.items!),
     variables: table(
@@ -201,22 +236,18 @@ export function render(): string {
       ["Function", "Value"],
       Object.values(FUNCTIONS).map(({ usage, description }) => [code(usage), description]),
     ),
-    ...Object.fromEntries(["tls", "observe"].map((key) => [key, keyTable(keyRows(ROOT.properties![key]!))])),
+    tls: keyTable(keyRows(ROOT.properties!["tls"]!)),
     data: shapesOf(data!.additionalProperties!)
       .filter(({ properties }) => properties!["rowCount"] === undefined)
-      .map((shape) => `${shape.description}\n\n${keyTable(keyRows(shape))}`)
+      .map((shape) => `${shape.description}\n\n${dataTable(keyRows(shape))}`)
       .join("\n\n"),
     threshold: keyTable(keyRows(shapeWithKey(thresholds!.additionalProperties!.items!, "threshold"))),
     metrics: table(
-      ["Metric", "Type", "Tags", "Description"],
+      ["Metric", "Type", "Tags of", "Description"],
       Object.entries(METRICS).map(([name, type]) => [
         code(name),
         type,
-        BY_SCENARIO_ONLY.includes(name)
-          ? "of the scenario"
-          : name === "checks"
-            ? "of the step, and `check`"
-            : "of the step and the response",
+        BY_SCENARIO_ONLY.includes(name) ? "scenario" : name === "checks" ? "step, check" : "step, response",
         METRIC_DESCRIPTIONS[name as MetricName],
       ]),
     ),

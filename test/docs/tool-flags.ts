@@ -1,0 +1,17 @@
+// Describes another tool's flags from the table by which loadswarm reads them.
+
+import type { PeerFlag } from "../../node/cli/tool-command/flag-table.ts";
+import { code, formatted, table } from "./markdown.ts";
+
+function effectOf(flag: PeerFlag): string {
+  if ("refused" in flag) return `Refused: ${formatted(flag.refused)}.`;
+  return "noEffect" in flag ? `No effect, with a warning: ${formatted(flag.noEffect)}.` : "Supported.";
+}
+
+/** Flags with the same effect share a row. */
+export function flagTable(flags: readonly PeerFlag[]): string {
+  const sorted = flags.toSorted((a, b) => Number("help" in b) - Number("help" in a) || (a.name < b.name ? -1 : 1));
+  const spelling = ({ name, short }: PeerFlag) => `${short ? `${code(`-${short}`)}/` : ""}${code(`--${name}`)}`;
+  const rows = [...Map.groupBy(sorted, effectOf)].map(([effect, all]) => [all.map(spelling).join(", "), effect]);
+  return table(["Flags", "What happens"], rows);
+}
