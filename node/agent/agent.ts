@@ -213,8 +213,8 @@ export class Agent {
       return solo;
     }
     const { Mesh } = await import("../mesh/mesh.ts");
-    const { listen, join, joinNames, swarmKey } = config;
-    const mesh = await Mesh.create({ listen, join, joinNames, swarmKey, log, operators });
+    const { listen, advertise, join, joinNames, swarmKey } = config;
+    const mesh = await Mesh.create({ listen, advertise, join, joinNames, swarmKey, log, operators });
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators);
     await Promise.all([agent.support(), agent.#loadHistory(), agent.samples.serve(), agent.messages.serve()]).catch(
       async (cause: unknown) => {

@@ -1,5 +1,10 @@
 // Chooses which of its own addresses an agent advertises to other agents.
 
+import { isIP } from "node:net";
+import { LoadswarmError } from "../common/errors.ts";
+import { CIRCUIT } from "../core/membership/relays.ts";
+import { type HostPort, multiaddrOf } from "./discovery.ts";
+
 /**
  * The maximum number of addresses that an agent advertises. A machine may have dozens, mostly on bridges. The complete
  * state of 10,000 members must fit into one frame together with plans; with eight addresses each, no agent could join.
@@ -25,4 +30,30 @@ export function advertisedAddresses(own: readonly string[]): string[] {
     turns.set(address, LOOPBACK.test(address) ? short.length : sameKind.length);
   }
   return short.toSorted((a, b) => turns.get(a)! - turns.get(b)!).slice(0, MAX_ADVERTISED_ADDRESSES);
+}
+
+/** The value of --advertise. Port 0 stands for the one on which the agent listens. */
+export type Advertise = HostPort | "none";
+
+/** Throws CONFIG_INVALID. */
+export function parseAdvertise(text: string): Advertise {
+  if (text === "none") return text;
+  const bracketed = isIP(text) === 6 ? `[${text}]` : text;
+  const [, inBrackets, plain, port = "0"] =
+    /^(?:\[([\da-f:.]+)\]|([\w.-]{1,200}))(?::(\d{1,5}))?$/i.exec(bracketed) ?? [];
+  const host = inBrackets ?? plain ?? "";
+  const isHost = isIP(host) === 0 ? /[a-z]/i.test(plain ?? "") : /[^0:.]/.test(host);
+  if (isHost && Number(port) <= 65_535) return { host, port: Number(port) };
+  const hint = "write HOST:PORT, such as 203.0.113.7:7400, or none if this agent can only dial out";
+  throw new LoadswarmError("CONFIG_INVALID", `--advertise: other agents cannot dial "${text}"`, hint);
+}
+
+/** Adds what --advertise says to an agent's own addresses (core/membership/relays.ts). */
+export function withAdvertised(own: readonly string[], advertise: Advertise | null): readonly string[] {
+  if (advertise === null) return own;
+  const kept = own.slice(0, MAX_ADVERTISED_ADDRESSES - 2);
+  if (advertise === "none") return [...kept, CIRCUIT];
+  const [{ host }, port] = [advertise, advertise.port || Number(own[0]!.split("/")[4])];
+  const address = isIP(host) === 0 ? `/dns/${host}/tcp/${port}` : multiaddrOf(host, port);
+  return [...new Set([...kept, address, address + CIRCUIT])];
 }

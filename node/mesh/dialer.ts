@@ -1,16 +1,17 @@
 // The dial loop, which retries forever. It keeps links to the wanted members and dials seed addresses to find other
 // agents.
 
-import { peerIdFromString } from "@libp2p/peer-id";
-import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
+import { multiaddr } from "@multiformats/multiaddr";
+import { needsRelay } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
 import { isLoopbackAddress } from "./addresses.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
-import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
+import type { Host } from "./host.ts";
 import { JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
+import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 
 /**
  * The time between dial rounds, with +-50 % jitter. Shorter rounds repair links sooner; longer ones spare the network
@@ -20,7 +21,7 @@ const ROUND_MS = 1000;
 /** How often an agent that has links dials the seed addresses again. This merges swarms that have not met yet. */
 const REDISCOVER_MS = 5000;
 /**
- * The rediscovery interval when seeds come from DNS. It is long so that 3,000 pods resolving 3,000 addresses add no
+ * The rediscovery interval when all seeds come from DNS. It is long so that 3,000 pods resolving 3,000 addresses add no
  * load.
  */
 const REDISCOVER_NAMES_MS = 60_000;
@@ -39,15 +40,15 @@ const RECHECK_MS = 60_000;
 const RECHECK_ALONE_MS = 5000;
 /** The maximum number of seed addresses for which the outcome of the last dial is remembered. */
 const MAX_FOUND = 10_000;
-/** The timeout for dialling one address of a member. */
-const DIAL_TIMEOUT_MS = 3000;
 /**
  * The timeout for dialling a seed address. It exceeds the time for which an agent queues handshakes (admission.ts);
  * otherwise, when many agents join at once, each would give up before its turn.
  */
 const SEED_DIAL_TIMEOUT_MS = 5000;
 
-export interface DialerOptions {
+export interface DialerOptions extends Topology {
+  /** True if other networks reach this agent only through a relay. */
+  readonly needsRelay?: boolean;
   readonly join: readonly HostPort[];
   readonly joinNames: readonly HostPort[];
   readonly log: Logger;
@@ -66,6 +67,7 @@ export interface DialerOptions {
 export class Dialer {
   readonly #host: Host;
   readonly #links: Links;
+  readonly #routes: Routes;
   readonly #options: DialerOptions;
   #wanted = new Map<string, MemberRecord>();
   readonly #dialling = new Map<string, Promise<void>>();
@@ -83,6 +85,7 @@ export class Dialer {
   constructor(host: Host, links: Links, options: DialerOptions) {
     this.#host = host;
     this.#links = links;
+    this.#routes = new Routes(host, options);
     this.#options = options;
     this.#warnings = new JoinWarnings(options.log, options.hasKey, performance.now());
   }
@@ -98,36 +101,42 @@ export class Dialer {
 
   hold(members: readonly MemberRecord[]): void {
     this.#wanted = new Map(members.map((member) => [member.id, member]));
-    for (const member of members) if (!this.#links.has(member.id)) void this.dial(member);
+    this.#dialWanted();
+  }
+
+  #dialWanted(): void {
+    const { needsRelay: isBehindRelay, log } = this.#options;
+    // A link that a member has opened through a relay is replaced by a direct one if this agent can dial it.
+    const isLinked = (member: Reachable): boolean =>
+      this.#links.has(member.id) && !(isBehindRelay && !needsRelay(member) && this.#links.isRelayed(member.id));
+    for (const member of this.#wanted.values()) if (!isLinked(member)) void this.dial(member);
+    if (isBehindRelay && !this.#stopped)
+      this.#routes.keepReservations((peer, err) => log.debug({ peer, err }, "relay not reached"));
   }
 
   /** Dials a member once, or returns the dial in progress. Calls `refused` if every address refused the connection. */
-  dial(member: Reachable): Promise<void> {
+  dial(member: Reachable, hadLink = false): Promise<void> {
     const inProgress = this.#dialling.get(member.id);
     if (inProgress !== undefined) return inProgress;
     if (this.#stopped || member.addresses.length === 0) return Promise.resolve();
-    const dialling = this.#attempt(member).finally(() => this.#dialling.delete(member.id));
+    const dialling = this.#attempt(member, hadLink).finally(() => this.#dialling.delete(member.id));
     this.#dialling.set(member.id, dialling);
     return dialling;
   }
 
-  async #attempt(member: Reachable): Promise<void> {
+  async #attempt(member: Reachable, hadLink: boolean): Promise<void> {
     await this.#links.closed(member.id);
-    // Addresses are tried in sequence, so the timeout leaves time for the last one even if all earlier ones are silent.
-    const timeoutMs = DIAL_TIMEOUT_MS + (member.addresses.length - 1) * CONNECT_TIMEOUT_MS;
-    const signal = AbortSignal.timeout(timeoutMs);
     try {
-      const peer = peerIdFromString(member.id);
-      const addresses = member.addresses.map((address) => withPeer(address, peer.toString()));
-      await this.#host.dial(addresses, { signal });
+      await this.#routes.connect(member);
     } catch (cause) {
+      if (cause instanceof NotAtRelaysError && hadLink) return this.#options.refused(member.id);
       if (wasRefused(cause)) return this.#options.refused(member.id);
       this.#options.log.debug({ peer: member.id, err: cause }, "member not reached");
     }
   }
 
   #round(): void {
-    for (const member of this.#wanted.values()) if (!this.#links.has(member.id)) void this.dial(member);
+    this.#dialWanted();
     // This does not wait for discovery, because a handshake with the wrong key can hang until its timeout.
     this.#warnings.warnOfHandshakes(this.#links.count() === 0, performance.now());
     if (!this.#discovering) void this.#discoverOnce();
@@ -153,7 +162,7 @@ export class Dialer {
     const now = performance.now();
     const alone = this.#links.count() === 0;
     if (join.length + joinNames.length === 0 || (!alone && now < this.#nextDiscoveryMs)) return;
-    const every = joinNames.length > 0 ? REDISCOVER_NAMES_MS : REDISCOVER_MS;
+    const every = join.length === 0 ? REDISCOVER_NAMES_MS : REDISCOVER_MS;
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
@@ -226,10 +235,6 @@ export class Dialer {
   #isReachableMember(peer: string): boolean {
     return this.#links.count() > 0 && this.#options.isMember(peer);
   }
-}
-
-function withPeer(address: string, peer: string): Multiaddr {
-  return multiaddr(address.includes("/p2p/") ? address : `${address}/p2p/${peer}`);
 }
 
 /**

@@ -16,7 +16,7 @@ import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { PeerRecords } from "./peer-records.ts";
 
-export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub }>;
+export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; parts: { components: unknown } }>;
 
 /** The only gossipsub topic. It carries runs and their control registers. */
 export const TOPIC = "loadswarm/1/runs";
@@ -35,7 +35,7 @@ const HANDSHAKE_TIMEOUT_MS = 5000;
  */
 const MAX_CONNECTIONS_PER_PEER = 2;
 /** The connection limit allows for 10 neighbours, the links dialled to gather results, and joining agents. */
-const MAX_CONNECTIONS = 2048;
+export const MAX_CONNECTIONS = 2048;
 const DIAL_TIMEOUT_MS = 5000;
 /**
  * The TCP connect timeout, after which the next address is tried. It allows for one lost SYN, which is resent after 1
@@ -130,6 +130,8 @@ export async function createHost(
     // load.
     connectionMonitor: { enabled: false },
     services: {
+      // With these, circuits.ts can add a transport later.
+      parts: (components: unknown) => ({ components }),
       identify: identify(),
       pubsub: gossipsub({
         allowPublishToZeroTopicPeers: true,

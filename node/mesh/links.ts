@@ -88,6 +88,10 @@ export class Links {
     return this.#links.has(peer);
   }
 
+  isRelayed(peer: string): boolean {
+    return this.#links.get(peer)?.connection.direct === false;
+  }
+
   count(): number {
     return this.#links.size;
   }
@@ -205,14 +209,14 @@ export class Links {
   /**
    * Returns the duplicate connections to a peer, which arise when two agents dial each other at once. Both keep the
    * oldest connection that the lower peer id dialled. A stale connection loses to a new one, because the peer has
-   * evidently lost it.
+   * evidently lost it, and a relayed one loses to a direct one.
    */
   #surplusOf(peer: string): Connection[] {
     const self = this.#host.peerId.toString();
     const lower = peer < self ? "inbound" : "outbound";
     const staleMs = performance.now() - STALE_MS;
     const rank = (one: Connection) =>
-      Number((this.#heardAtMs.get(one) ?? 0) < staleMs) * 2 + Number(one.direction !== lower);
+      Number((this.#heardAtMs.get(one) ?? 0) < staleMs) * 4 + Number(!one.direct) * 2 + Number(one.direction !== lower);
     const open = this.#connections(peer).sort((a, b) => rank(a) - rank(b) || a.timeline.open - b.timeline.open);
     return open.slice(1);
   }

@@ -7,14 +7,16 @@ import { generateKeyPair } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
+import { needsRelay, publicAddressOf } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
 import { decodeInSlices, encodeFrame } from "../wire/codec.ts";
 import type { Operators } from "../wire/permit.ts";
 import { SignedMembers } from "../wire/signing.ts";
-import { advertisedAddresses } from "./addresses.ts";
+import { advertisedAddresses, type Advertise, withAdvertised } from "./addresses.ts";
 import { Admission } from "./admission.ts";
 import { BlobStreams } from "./blob-streams.ts";
 import { Calls } from "./calls.ts";
+import { Circuits } from "./circuits.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -30,6 +32,7 @@ import { Traffic } from "./traffic.ts";
 
 export interface MeshOptions {
   readonly listen: HostPort;
+  readonly advertise?: Advertise | null;
   readonly join: readonly HostPort[];
   readonly joinNames: readonly HostPort[];
   readonly swarmKey: Uint8Array | null;
@@ -82,7 +85,7 @@ export class Mesh implements Network {
     this.#admission = admission;
     this.self = host.peerId.toString();
     this.#signed = new SignedMembers(this.self, key);
-    this.addresses = advertisedAddresses(host.getMultiaddrs().map((address) => address.toString()));
+    this.addresses = withAdvertised(advertisedAddresses(host.getMultiaddrs().map(String)), options.advertise ?? null);
     this.#links = new Links(host, {
       up: (peer) => this.#up(peer),
       down: (peer) => this.#events?.linkDown(peer),
@@ -150,6 +153,7 @@ export class Mesh implements Network {
       dropped: () => this.#droppedMessages++,
       repeated: () => this.#repeatedMessages++,
     });
+    if (publicAddressOf(this) !== undefined) await new Circuits(this.#host).serve();
     await this.#links.start();
     const { join, joinNames, log } = this.#options;
     this.#dialer = new Dialer(this.#host, this.#links, {
@@ -160,6 +164,9 @@ export class Mesh implements Network {
       isMember: (peer) => events.isMember(peer),
       isAt: (peer, address) => events.isAt(peer, address),
       memberAddresses: () => events.memberAddresses?.(),
+      needsRelay: needsRelay(this),
+      zoneOf: (member) => events.zoneOf?.(member),
+      relays: () => events.relays?.() ?? [],
       refused: (peer) => events.refused(peer),
     });
     this.#dialer.start();
@@ -194,7 +201,7 @@ export class Mesh implements Network {
   }
 
   probe(member: Reachable): void {
-    void this.#dialer?.dial(member);
+    void this.#dialer?.dial(member, true);
   }
 
   unlink(peer: string): void {

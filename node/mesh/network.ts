@@ -101,6 +101,9 @@ export interface NetworkEvents {
   isAt(peer: MemberId, address: string): boolean;
   /** Returns the addresses that the members of the agreed view advertise. */
   memberAddresses?(): ReadonlySet<string>;
+  zoneOf?(member: MemberId): string | undefined;
+  /** Returns the members through which those that only dial out are reached. */
+  relays?(): readonly Reachable[];
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
   /** Called when a dial was refused, which means that the member's process is gone. */

@@ -106,7 +106,8 @@ const LAYERS: Record<string, string[]> = {
   "node/engine/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
   "node/metrics": ["catalogue histograms samples", ".", "series", "packed-sketch.ts", "packed-buckets.ts sketch.ts"],
   "node/plan": [
-    "required-level.ts zones.ts",
+    "required-level.ts",
+    "zones.ts",
     "audiences.ts",
     "parse.ts runnable.ts secret-names.ts",
     "document normalise warnings",

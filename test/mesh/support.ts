@@ -24,7 +24,7 @@ export interface Node extends AsyncDisposable {
   readonly record: MemberRecord;
 }
 
-export async function startNode(more: Partial<MeshOptions> = {}, isMember = () => false): Promise<Node> {
+export async function startNode(more: Partial<MeshOptions> = {}, isMember = () => false, topology = {}): Promise<Node> {
   const logged: Node["logged"] = [];
   const log = pino({ level: "debug" }, { write: (line: string) => void logged.push(JSON.parse(line)) });
   const listen = { host: "127.0.0.1", port: 0 };
@@ -34,6 +34,7 @@ export async function startNode(more: Partial<MeshOptions> = {}, isMember = () =
   const frames: Node["frames"] = [];
   const topics: Frame[] = [];
   await mesh.start({
+    ...topology,
     isMember,
     isAt: () => true,
     linkUp: (peer) => void (links.add(peer), events.push(`up:${peer}`)),

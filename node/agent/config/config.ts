@@ -7,6 +7,7 @@ import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { findPython, type PythonSettings } from "../../engine/base/find-python.ts";
 import { allowEntryError, type GuardPolicy } from "../../engine/base/guard.ts";
+import { type Advertise, parseAdvertise } from "../../mesh/addresses.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { toolOfDocument } from "../../tools/table.ts";
@@ -28,6 +29,8 @@ export { isLoopback };
 export interface AgentConfig extends ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
+  /** Agents of other networks reach this one at this `HOST:PORT`, or with "none" only through a relay. */
+  readonly advertise?: string | null;
   /** The HTTP API listens on this `HOST:PORT`. Null disables the API. */
   readonly api: string | null;
   /** Health probes and metrics are served read-only on this `HOST:PORT`. With null, only the API serves them. */
@@ -87,6 +90,7 @@ export const MAX_HISTORY_RUNS = 5000;
 /** This is an `AgentConfig` after validation, with its addresses parsed and its files read. */
 export interface CheckedConfig {
   readonly listen: HostPort | null;
+  readonly advertise: Advertise | null;
   readonly api: HostPort | null;
   readonly health: HostPort | null;
   readonly join: readonly HostPort[];
@@ -143,6 +147,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   if (listen !== null) checkListen(listen, swarmKey);
   return {
     listen,
+    advertise: advertiseOf(config, swarmKey),
     api,
     health,
     join: config.join.map((place) => parseHostPort(place, "--join")),
@@ -225,6 +230,13 @@ function checkLength(text: string, flag: string): void {
     `${flag} has ${text.length} characters`,
     `shorten it to ${MAX_NAME_LENGTH} characters or fewer`,
   );
+}
+
+/** A tunnel or a proxy exposes an agent even if it listens on loopback. */
+function advertiseOf(config: AgentConfig, swarmKey: Uint8Array | null): Advertise | null {
+  const advertise = config.advertise ? parseAdvertise(config.advertise) : null;
+  if (advertise !== null && advertise !== "none") checkListen(advertise, swarmKey);
+  return advertise;
 }
 
 function checkListen(listen: HostPort, swarmKey: Uint8Array | null): void {

@@ -5,6 +5,8 @@ import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/
 import type { Frame } from "../../core/frame.ts";
 import { STALL_MS } from "../../core/limits.ts";
 import { SwarmMachine } from "../../core/machine.ts";
+import { relaysAmong } from "../../core/membership/relays.ts";
+import type { MemberRecord } from "../../core/records.ts";
 import type { Logger } from "../../mesh/logger.ts";
 import type { Network, NetworkEvents } from "../../mesh/network.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
@@ -137,6 +139,14 @@ export class Shell implements NetworkEvents {
   memberAddresses(): ReadonlySet<string> {
     const members = this.machine.members.all().filter(({ id }) => this.isMember(id));
     return new Set(members.flatMap(({ addresses }) => addresses));
+  }
+
+  zoneOf(member: string): string | undefined {
+    return this.machine.members.get(member)?.zone;
+  }
+
+  relays(): MemberRecord[] {
+    return relaysAmong(this.machine.members);
   }
 
   linkUp(peer: string): void {

@@ -54,6 +54,13 @@ export const AGENT = [
     value: "HOST:PORT",
     help: "extra read-only listen address for health probes and /metrics",
   },
+  {
+    name: "advertise",
+    type: "string",
+    default: null,
+    value: "HOST:PORT",
+    help: "address at which agents of other networks reach this one, or none if it can only dial out",
+  },
   { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
   {
     name: "join-dns",

@@ -76,6 +76,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
 function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null): AgentConfig {
   return {
     listen: values.listen,
+    advertise: values.advertise,
     api: values.api,
     health: values.health,
     join: values.join,

@@ -17,6 +17,7 @@ import {
   ZOMBIE_LINK_MS,
 } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { isLinkToRelay } from "../membership/relays.ts";
 import type { Outbox } from "../outbox.ts";
 import type { LineageId, MemberId } from "../records.ts";
 import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
@@ -382,6 +383,11 @@ export class Gossip {
         // A link that has been silent this long is dead, and it must be closed before the peer can be dialled again.
         if (localMs >= peer.heardMs + ZOMBIE_LINK_MS * this.#pace()) this.#unlink(peer);
       } else if (localMs >= peer.usedMs + SPARE_LINK_MS * this.#pace()) {
+        const isAlive = localMs < peer.heardMs + SPARE_LINK_MS * this.#pace();
+        if (isAlive && isLinkToRelay(this.#membership.members, this.#membership.own().id, peer.id)) {
+          peer.usedMs = localMs;
+          continue;
+        }
         this.#out.send(peer.id, { goodbye: true });
         this.#unlink(peer);
       }

@@ -1,0 +1,39 @@
+// Tells from their addresses which members are relays, and which can be reached only through one.
+//
+// Both marks are libp2p's own addresses for a circuit. An older agent keeps them in a record and never dials them.
+
+import type { MemberId, MemberRecord } from "../records.ts";
+import type { Members } from "./members.ts";
+
+/** On its own, this address says that other networks cannot dial the agent. After an address, it says that they can there. */
+export const CIRCUIT = "/p2p-circuit";
+
+/** Each relay holds a connection to every agent that only dials out, and all but one of them may fail at once. */
+const RELAYS = 3;
+
+type Addressed = Pick<MemberRecord, "addresses">;
+
+export function needsRelay({ addresses }: Addressed): boolean {
+  return addresses.includes(CIRCUIT);
+}
+
+/** Returns the address that an agent was given with --advertise. */
+export function publicAddressOf({ addresses }: Addressed): string | undefined {
+  return addresses.find((address) => address !== CIRCUIT && address.endsWith(CIRCUIT))?.slice(0, -CIRCUIT.length);
+}
+
+/** Returns the oldest members that have a public address, so that a new member never interrupts a relayed link. */
+export function relaysAmong(members: Members): MemberRecord[] {
+  return members
+    .present(Number.MAX_VALUE)
+    .filter((member) => publicAddressOf(member) !== undefined)
+    .sort((a, b) => a.fromMs - b.fromMs)
+    .slice(0, RELAYS);
+}
+
+/** Returns true if one of two agents is reached through the other, so that their link must stay open. */
+export function isLinkToRelay(members: Members, one: MemberId, other: MemberId): boolean {
+  const isBehind = (client: MemberId, relay: MemberId): boolean =>
+    needsRelay(members.get(client) ?? { addresses: [] }) && relaysAmong(members).some(({ id }) => id === relay);
+  return isBehind(one, other) || isBehind(other, one);
+}
