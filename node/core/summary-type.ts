@@ -253,7 +253,7 @@ export interface Summary {
       iteration_duration: Trend;
     }
   >;
-  /** The protocol is http, grpc, tcp, tls, udp or mqtt. Steps of all protocols count as requests. */
+  /** Steps of all protocols count as requests. */
   steps: Record<
     string,
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }

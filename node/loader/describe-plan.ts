@@ -8,7 +8,7 @@ import { iterationsOf, loadText } from "../plan/schedule/load-text.ts";
 import { isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
 import { isHttpTarget } from "../plan/syntax/url.ts";
-import type { Plan } from "../plan/types.ts";
+import type { Plan, Zone } from "../plan/types.ts";
 import { toolOf } from "../tools/table.ts";
 
 export interface Description {
@@ -21,6 +21,7 @@ export interface Description {
   readonly durationMs: number;
   /** The plan schedules this many iterations. It is null if the number depends on how fast virtual users run. */
   readonly iterations: number | null;
+  readonly zones?: readonly Zone[];
   /** The files that the agents get for a locustfile. */
   readonly files?: readonly string[];
   readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
@@ -33,6 +34,7 @@ export function describePlan(plan: Plan, basePath = ""): Description {
     targets: plan.targets,
     basePath,
     minLoadThreads: threadsNeeded(plan),
+    ...(plan.zones && { zones: plan.zones }),
     ...(toolOf(plan).format().own?.filesOf && { files: Object.keys(plan.files ?? {}) }),
     durationMs: durationMs(plan),
     iterations: counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + count!, 0),
@@ -55,6 +57,8 @@ export function descriptionText(file: string | null, description: Description): 
   const width = Math.max(...scenarios.map((scenario) => scenario.name.length));
   for (const scenario of scenarios)
     lines.push(`  ${scenario.name.padEnd(width)}  ${scenario.executor}: ${scenario.load}`);
+  const weights = description.zones?.map((zone) => `${zone.name}=${zone.weight}`);
+  if (weights !== undefined) lines.push(`  zones: ${weights.join(", ")}`);
   if (description.files !== undefined) lines.push(`  agents get: ${description.files.join(", ")}`);
   if (minLoadThreads > 1) {
     const each = MAX_IN_FLIGHT_PER_WORKER.toLocaleString("en");

@@ -77,7 +77,7 @@ const ROWS = {
   metricSamplesBufferSize: { noEffect: "samples are not buffered" },
   noCookiesReset: { type: "boolean" },
   discardResponseBodies: flag("boolean", "discard-response-bodies", "do not keep the bodies of responses", { isInRun }),
-  cloud: { noEffect: "it is for Grafana Cloud", hasNoVariable, written: "if set" },
+  cloud: { noEffect: "it is for Grafana Cloud, except that a script's distribution divides the load by zone", hasNoVariable, written: "if set" },
   // k6 1.2 does not write these two, and ignores them in an archive.
   handleSummaryTimeout: { type: "duration", written: "if set" },
   features: flag("texts", "features", "turn on native-histograms, merge-run-tags or freeze-env", { commands: "run", hasNoVariable, written: "if set" }),
