@@ -63,10 +63,10 @@ export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): P
   );
 }
 
-/** Objects go through stdin, because an argument list or a file would show their keys to others. */
+/** Objects go through a file descriptor, because an argument list or a named file would show their keys to others. */
 export async function send(kubectl: Kubectl, args: readonly string[], items: readonly object[]): Promise<string> {
   try {
-    return await kubectl.run([...args, "--filename=-"], JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+    return await kubectl.run(args, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   } catch (error) {
     if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
     const hint = "Mend that and run the command again, or remove what was made with `loadswarm down`.";

@@ -67,7 +67,7 @@ export class Kubectl {
    * Chooses the context once, because the user may switch to another cluster while a run is followed.
    * @throws LoadswarmError CONFIG_INVALID
    */
-  static async open(namespace: string, wanted: string | null, io: Io): Promise<Kubectl> {
+  static async open(namespace: string, wanted: string | null, io: Io, flag = "--kube-context"): Promise<Kubectl> {
     const config = await new Kubectl({ namespace, context: null }, io)
       .#json<Kubeconfig>(["config", "view"])
       .catch((error: unknown) => {
@@ -75,7 +75,7 @@ export class Kubectl {
         const hint = "Correct the file, or name another one in KUBECONFIG.";
         throw new LoadswarmError("CONFIG_INVALID", `kubectl cannot read its kubeconfig: ${error.reason}`, hint);
       });
-    const context = contextIn(config, wanted, io.env);
+    const context = contextIn(config, wanted, io.env, flag);
     const user = config.contexts?.find(({ name }) => name === context)?.context?.user;
     return new Kubectl(
       { namespace, context },
@@ -91,7 +91,7 @@ export class Kubectl {
     return found;
   }
 
-  /** Runs any other command with `input` as its stdin, and resolves to its stdout. Throws the same errors as `get`. */
+  /** Runs any other command with `input` as its file, and resolves to its stdout. Throws the same errors as `get`. */
   async run(args: readonly string[], input?: string): Promise<string> {
     const output = await this.#output([...this.#placeFlags(), ...args], input);
     this.#hasLoggedIn = true;
@@ -166,8 +166,9 @@ export class Kubectl {
       if (stdout.length <= MAX_OUTPUT_LENGTH) stdout += text;
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     };
+    const file = input === undefined ? undefined : { text: input, mayPrompt: this.#plugIn !== undefined };
     // Later, Ctrl-C stops a run, and must not end the search for an agent that can do that.
-    const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, input);
+    const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, file);
     // A plug-in may wait in silence, for a browser or for a touch of a hardware key.
     const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;
     using watch = new KubectlWatch(
@@ -188,7 +189,7 @@ export class Kubectl {
 }
 
 /** Checks the context here, because without a cluster kubectl would try localhost:8080 and complain about that. */
-function contextIn(config: Kubeconfig, wanted: string | null, env: Io["env"]): string | null {
+function contextIn(config: Kubeconfig, wanted: string | null, env: Io["env"], flag: string): string | null {
   const contexts = config.contexts ?? [];
   if (contexts.length === 0) {
     if (wanted === null && env["KUBERNETES_SERVICE_HOST"]) return null;
@@ -198,13 +199,13 @@ function contextIn(config: Kubeconfig, wanted: string | null, env: Io["env"]): s
     );
   }
   const name = wanted ?? config["current-context"] ?? "";
-  const choose = `Choose one with --kube-context: ${contexts.map((each) => each.name).join(", ")}`;
+  const choose = `Choose one with ${flag}: ${contexts.map((each) => each.name).join(", ")}`;
   if (name === "") throw invalidConfig("the kubeconfig has no current context", choose);
   const chosen = contexts.find((each) => each.name === name);
   if (chosen === undefined) throw invalidConfig(`the kubeconfig has no context ${name}`, choose);
   if (config.clusters?.some((each) => each.name === chosen.context?.cluster && each.cluster?.server)) return name;
   throw invalidConfig(
     `the context ${name} names no cluster that the kubeconfig has`,
-    "Get the kubeconfig again from your cluster's provider, or choose another context with --kube-context.",
+    `Get the kubeconfig again from your cluster's provider, or choose another context with ${flag}.`,
   );
 }

@@ -3,9 +3,12 @@
 // A command that is killed cannot clean up, and `kubectl port-forward` would run for ever. The channel closes however
 // the command ends.
 
-import { spawn } from "node:child_process";
+import { spawn, type StdioOptions } from "node:child_process";
 
-const kubectl = spawn("kubectl", process.argv.slice(2), { stdio: "inherit", windowsHide: true });
+const args = process.argv.slice(2);
+// Descriptor 3 is the IPC channel, and 4 may hold the objects to send.
+const stdio: StdioOptions = args.includes("--filename=/dev/fd/4") ? [0, 1, 2, "ignore", 4] : "inherit";
+const kubectl = spawn("kubectl", args, { stdio, windowsHide: true });
 
 function end(code: number): void {
   kubectl.kill("SIGKILL");

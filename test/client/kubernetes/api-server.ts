@@ -1,4 +1,4 @@
-// Serves as much of Kubernetes' API as real kubectl needs to list pods and to forward a port to one on loopback.
+// Serves as much of Kubernetes' API as real kubectl needs to list pods, to ask for rights and to forward a port.
 
 import { once } from "node:events";
 import { createServer } from "node:https";
@@ -7,6 +7,7 @@ import { constants, createDeflate } from "node:zlib";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 
 const PODS = "/api/v1/namespaces/load/pods";
+const AUTHORIZATION = { groupVersion: "authorization.k8s.io/v1", version: "v1" };
 const [SYN_STREAM, SYN_REPLY, FIN] = [1, 2, 1];
 
 /** Serves one pod of fake-cluster.ts, to the holder of `token` only. */
@@ -14,11 +15,28 @@ export async function startApiServer({ object, port }, token) {
   const pod = { apiVersion: "v1", kind: "Pod", ...object, metadata: { ...object.metadata, namespace: "load" } };
   const documents = {
     "/api": { kind: "APIVersions", versions: ["v1"] },
-    "/apis": { kind: "APIGroupList", groups: [] },
+    "/apis": {
+      kind: "APIGroupList",
+      groups: [{ name: "authorization.k8s.io", versions: [AUTHORIZATION], preferredVersion: AUTHORIZATION }],
+    },
+    "/apis/authorization.k8s.io/v1": {
+      kind: "APIResourceList",
+      groupVersion: AUTHORIZATION.groupVersion,
+      resources: [{ name: "selfsubjectaccessreviews", kind: "SelfSubjectAccessReview", verbs: ["create"] }],
+    },
+    "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews": {
+      apiVersion: AUTHORIZATION.groupVersion,
+      kind: "SelfSubjectAccessReview",
+      status: { allowed: false },
+    },
+    "/api/v1/namespaces/load": { apiVersion: "v1", kind: "Namespace", metadata: { name: "load" } },
     "/api/v1": {
       kind: "APIResourceList",
       groupVersion: "v1",
-      resources: [{ name: "pods", singularName: "pod", namespaced: true, kind: "Pod", verbs: ["get", "list"] }],
+      resources: [
+        { name: "pods", singularName: "pod", namespaced: true, kind: "Pod", verbs: ["get", "list"] },
+        { name: "namespaces", singularName: "namespace", kind: "Namespace", verbs: ["get"] },
+      ],
     },
     [PODS]: { apiVersion: "v1", kind: "PodList", metadata: {}, items: [pod] },
     [`${PODS}/${pod.metadata.name}`]: pod,

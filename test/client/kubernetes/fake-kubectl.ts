@@ -49,7 +49,9 @@ function get() {
   }
   authorise("get", `${kind}s`, `${kind}s "${name}"`);
   if (kind === "namespace")
-    return ["load", "default"].includes(name) ? print({ metadata: { name } }) : notFound("namespaces", name);
+    return ["load", "default"].includes(name)
+      ? print({ metadata: { name, labels: cluster.labels } })
+      : notFound("namespaces", name);
   if (!(name in cluster.secrets)) return notFound("secrets", name);
   const texts = typeof cluster.secrets[name] === "string" ? { tokens: cluster.secrets[name] } : cluster.secrets[name];
   return print({

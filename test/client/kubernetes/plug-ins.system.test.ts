@@ -42,7 +42,7 @@ describe("a credential plug-in", { skip, concurrency: 3 }, () => {
   });
   after(() => processes.killAll());
 
-  async function status(script, { atTerminal = false, ...exec } = {}) {
+  async function status(script, { atTerminal = false, cli = ["status", ...TO], ...exec } = {}) {
     const folder = temporaryFolder();
     const plugIn = { apiVersion: VERSION, command: "sh", args: ["-c", script], interactiveMode: "Never", ...exec };
     const cluster = { server: `https://127.0.0.1:${server.address().port}`, "insecure-skip-tls-verify": true };
@@ -54,13 +54,7 @@ describe("a credential plug-in", { skip, concurrency: 3 }, () => {
     };
     writeFileSync(join(folder, "config"), JSON.stringify(config));
     const env = { ...PRIVATE_FOLDERS, PATH: process.env.PATH, HOME: folder, KUBECONFIG: join(folder, "config") };
-    const [program, ...args] = [
-      ...(atTerminal ? ["python3", "-c", TERMINAL] : []),
-      process.execPath,
-      MAIN,
-      "status",
-      ...TO,
-    ];
+    const [program, ...args] = [...(atTerminal ? ["python3", "-c", TERMINAL] : []), process.execPath, MAIN, ...cli];
     const child = spawn(program, args, { env });
     let output = "";
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (output += chunk));
@@ -79,6 +73,13 @@ describe("a credential plug-in", { skip, concurrency: 3 }, () => {
     const { code, output } = await status(script, { interactiveMode: "Always", atTerminal: true });
     assert.equal(code, 0, output);
     assert.match(output, /Token: [^]*Token: [^]*only/);
+  });
+
+  it("may ask the user while kubectl is given objects", async () => {
+    const script = `printf 'Token: ' >&2; read token; [ -n "$token" ] && ${CREDENTIAL}`;
+    const { output } = await status(script, { interactiveMode: "Always", atTerminal: true, cli: ["up", "k8s://load"] });
+    // The server's answer shows that the reviews of the rights have reached it.
+    assert.match(output, /Token: [^]*Token: [^]*you may not create serviceaccounts/);
   });
 
   it("that needs a terminal and has none is not taken for a fault of the network", async () => {
