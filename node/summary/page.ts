@@ -215,7 +215,6 @@ function observedCharts(series: readonly SeriesPoint[], axis: Axis): Markup[] {
 }
 
 const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99.9)"] as const;
-const PHASES = ["blocked", "connecting", "tls_handshaking", "sending", "waiting", "receiving"];
 
 /** Returns the table of the selected entries, and says how many were left out. */
 function tableOf<T>(
@@ -229,11 +228,11 @@ function tableOf<T>(
   return [...table(title, columns, shown.map(rowOf)), ...note];
 }
 
-/** Bars compare the zones' p(95). The second table shows in which phase of its requests a zone loses the time. */
+/** Bars compare the zones' p(95). */
 function zones(summary: Summary, limit: number): Markup[] {
   const columns = zoneColumns(summary, ["med", "p(99)", "p(95)"]);
   const selection = selectZones(summary, limit);
-  const overview = tableOf("Zones", "zone", ["zone", ...columns.map(({ title }) => title)], selection, (zone) => {
+  return tableOf("Zones", "zone", ["zone", ...columns.map(({ title }) => title)], selection, (zone) => {
     const tone = zone.problems[0]?.tone ?? "";
     const notes = zone.problems.map(
       ({ tone, text }) => html`<p class="${tone}">${tone === "bad" ? "✗" : "!"} ${text}</p>`,
@@ -246,15 +245,6 @@ function zones(summary: Summary, limit: number): Markup[] {
       html`<span class="with-bar ${tone}">${figures.at(-1)!}${bar}</span>`,
     ];
   });
-  const phases = PHASES.filter((phase) => selection.shown.some((zone) => trendOf(zone, `http_req_${phase}`)?.max));
-  const rows = selection.shown.map((zone) => [
-    zone.label,
-    ...phases.map((phase) => trendOf(zone, `http_req_${phase}`)).map((trend) => (trend ? duration(trend.avg) : "-")),
-  ]);
-  return [
-    ...overview,
-    ...table("Mean time of each phase, by zone", ["zone", ...phases], phases.length === 0 ? [] : rows),
-  ];
 }
 
 function failures(summary: Summary, limit: number): Markup[] {

@@ -96,9 +96,11 @@ describe("three agents and Prometheus", { skip }, () => {
     });
     await new Promise<void>((resolve) => target.listen(0, "127.0.0.1", resolve));
     const env = { ...process.env, LOADSWARM_REMOTE_WRITE_URL: `${prometheus.url}/api/v1/write` };
-    const flags = ["--workers", "1", "--zone", "z-1", "--node", "n-1", "--remote-write-interval", `${INTERVAL_S}s`];
-    const first = await processes.start({ env, name: "agent-1", join: [], flags });
-    const rest = [2, 3].map((i) => processes.start({ env, name: `agent-${i}`, join: [first.listen], flags }));
+    const flags = ["--workers", "1", "--node", "n-1", "--remote-write-interval", `${INTERVAL_S}s`];
+    const first = await processes.start({ env, name: "agent-1", join: [], flags: [...flags, "--zone", "z-1"] });
+    const rest = [2, 3].map((i) =>
+      processes.start({ env, name: `agent-${i}`, join: [first.listen], flags: [...flags, "--zone", "z-2"] }),
+    );
     agents = [first, ...(await Promise.all(rest))];
     await untilMembers(agents[0]!.apiUrl, AGENTS, 10_000);
     await runTest();
@@ -202,7 +204,7 @@ describe("three agents and Prometheus", { skip }, () => {
       [],
     );
     assert.ok(found.has(SWARM_METERS.share.name) && found.has(RUN_METERS.requestDuration.name));
-    const instances = await prometheus.query(`${SWARM_METERS.agentInfo.name}{node="n-1",zone="z-1"}`, endS);
+    const instances = await prometheus.query(`${SWARM_METERS.agentInfo.name}{node="n-1",zone=~"z-[12]"}`, endS);
     assert.deepEqual(instances.map(({ metric }) => metric["instance"]).sort(), ["agent-1", "agent-2", "agent-3"]);
     assert.equal(await prometheus.number(`sum(${SWARM_METERS.share.name})`, endS), 1);
     const frames = (direction: string) =>
@@ -257,6 +259,23 @@ describe("three agents and Prometheus", { skip }, () => {
       }
     });
   }
+
+  it("the panels by zone have a line for each zone, and the zones' totals equal the summary's", async () => {
+    const queries = queriesOf(DASHBOARDS["run-overview"]!()).filter(({ panel }) => panel.includes("by zone"));
+    assert.equal(queries.length, 3);
+    for (const { expr } of queries) {
+      const lines = await prometheus.query(resolve(expr, { run_id: summary.run, __rate_interval: "1m" }), endS);
+      const positive = lines.filter(({ value }) => Number(value![1]) > 0);
+      assert.deepEqual(positive.map(({ metric }) => metric["zone"]).sort(), ["z-1", "z-2"], expr);
+    }
+    for (const zone of ["z-1", "z-2"]) {
+      const count = (more = "") => total(RUN_METERS.requests.name, `,zone="${zone}"${more}`);
+      assert.deepEqual(
+        { total: await count(), failed: await count(',outcome="fail"') },
+        summary.zones![zone]!.requests,
+      );
+    }
+  });
 
   it("annotations mark the run's events, and no crash or stop", async () => {
     const marks = annotationsOf(DASHBOARDS["run-overview"]!());

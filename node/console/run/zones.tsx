@@ -12,8 +12,8 @@ export function Zones({ summary }: { summary: Summary }): VNode {
     <>
       {printable(label)}
       {problems.map(({ tone, text }, i) => (
-        <p key={i} class={tone}>
-          {printable(text)}
+        <p key={i}>
+          <span class={tone}>{printable(text)}</span>
         </p>
       ))}
     </>
