@@ -42,6 +42,24 @@ operators: []
 # Plans may load these addresses, CIDR blocks and host names. The default allows only the pod itself.
 allowTargets: ["127.0.0.1"]
 
+# All agents are in this zone. If it is empty, each has the zone of its node, from Kubernetes 1.35 on.
+zone: ""
+
+# With this, the agents form one swarm with those of other sites, which need the same swarm key and operators.
+mesh:
+  # With "pod" or "node", other sites dial port 7400 of an agent's pod or node. With "outbound", the agents only dial out.
+  # The host port of "node" allows one agent on a node, and needs the Pod Security level privileged.
+  mode: closed
+  # These are agents of other sites, or load balancers in front of them, as HOST:PORT.
+  join: []
+  # Only these CIDR blocks may connect. Include the cluster's own nodes. If the list is empty, all may.
+  from: []
+  # This replaces the address of the pod or node, and must lead to one agent: $(LOADSWARM_NODE).example.com:7400
+  advertise: ""
+  # With LoadBalancer or NodePort, the Service loadswarm-mesh gives other sites a lasting address to join.
+  serviceType: ""
+  serviceAnnotations: {}
+
 logLevel: info
 
 remoteWrite:

@@ -77,14 +77,24 @@ describe("the Helm chart", { skip }, () => {
     );
   });
 
-  for (const mode of ["deployment", "daemonset"]) {
-    it(`renders what \`loadswarm up\` makes for a ${mode}, given the same settings`, async () => {
+  const sites = [
+    ["deployment", "", { mode: "closed" }],
+    ["daemonset", "eu", { mode: "node", from: ["10.0.0.0/8", "fd00::/8"] }],
+    ["deployment", "", { mode: "pod" }],
+    ["deployment", '$(POD_IP): "no"', { mode: "outbound", join: ["a.test:7400", "[fd00::1]:7400"] }],
+  ];
+  for (const [mode, zone, mesh] of sites) {
+    it(`renders what \`loadswarm up\` makes for a ${mode} with the mesh ${mesh.mode}, given the same settings`, async () => {
       const flags = "--image r.test/l:9 --cpu 4 --memory 3GiB --allow-target a.test --pull-secret p --locust --dry-run";
       const { out } = await runCli([
         "up",
         "k8s://loadswarm",
         ...flags.split(" "),
         `--daemonset=${mode === "daemonset"}`,
+        `--zone=${zone}`,
+        `--mesh=${mesh.mode}`,
+        `--join=${mesh.join ?? ""}`,
+        `--mesh-from=${mesh.from ?? ""}`,
       ]);
       const made = objectsOf(out).filter(isInRelease);
       assert.deepEqual(made.flatMap(errorsOf), []);
@@ -92,6 +102,8 @@ describe("the Helm chart", { skip }, () => {
       const managed = { "app.kubernetes.io/managed-by": "loadswarm" };
       const expected = templated({
         "agents.mode": mode,
+        zone,
+        mesh,
         "image.tag": "9",
         locust: { enabled: true, repository: "r.test/l" },
         resources: { cpu: 4, memory: "3Gi" },
@@ -106,6 +118,28 @@ describe("the Helm chart", { skip }, () => {
       assert.deepEqual(byName(made), byName(expected));
     });
   }
+
+  it("exposes only the mesh through a Service, and refuses settings of the mesh that would have no effect", () => {
+    const advertise = "$(LOADSWARM_NODE).a.test:7400";
+    const all = templated({
+      mesh: { mode: "node", advertise, serviceType: "LoadBalancer", serviceAnnotations: { a: "b" } },
+    });
+    assert.deepEqual(all.flatMap(errorsOf), []);
+    const { metadata, spec } = find(all, "Service/loadswarm-mesh");
+    assert.deepEqual(
+      [metadata.annotations, spec.type, spec.ports.map(({ port }) => port)],
+      [{ a: "b" }, "LoadBalancer", [7400]],
+    );
+    assert.deepEqual(agentOf(all).env.at(-1), { name: "LOADSWARM_ADVERTISE", value: advertise });
+    assert.deepEqual(
+      find(all, "NetworkPolicy/loadswarm-mesh"),
+      find(withComponents(["mesh"]), "NetworkPolicy/loadswarm-mesh"),
+    );
+    for (const mesh of [{ join: ["a.test:7400"] }, { mode: "outbound" }, { serviceType: "NodePort" }])
+      assert.throws(() => templated({ mesh }), /needs? mesh\./);
+    // An upgrade with --reuse-values lacks the values.
+    assert.deepEqual(templated({ mesh: null, zone: null }), templated({}));
+  });
 
   it("adds labels and annotations without changing a selector, and renders Google's PodMonitoring", () => {
     const [labels, annotations] = [{ "sidecar.istio.io/inject": "false" }, { a: "b" }];

@@ -13,7 +13,7 @@ import { REGISTRY } from "./cluster/cluster.ts";
 import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
 import { bed, group, inCluster, step } from "./cluster/steps.ts";
 import { type Agent, assertExact, RATE, TARGET } from "./cluster/testbed.ts";
-import { access, firstRuns, jobs, removal, scaling, startJob, verdictOf } from "./cluster/up-steps.ts";
+import { access, firstRuns, jobs, otherSite, removal, scaling, startJob, verdictOf } from "./cluster/up-steps.ts";
 import { LOCUSTFILE, scriptOf } from "./cluster/users-files.ts";
 
 const ONE_CORE = { 15: "1" };
@@ -274,4 +274,6 @@ inCluster(() => {
     changesOfValues();
     uninstall(HELM);
   });
+
+  group("with another site", otherSite);
 });

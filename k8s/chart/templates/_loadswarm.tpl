@@ -60,6 +60,22 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Applies the values zone and mesh to the agent's container. It takes {values, agent}. */}}
+{{- define "loadswarm.site" -}}
+{{- $mode := (.values.mesh).mode | default "closed" -}}
+{{- $env := list -}}
+{{- /* The node's zone would override the one in the ConfigMap. */ -}}
+{{- range .agent.env }}{{ if not (and $.values.zone (eq .name "LOADSWARM_ZONE")) }}{{ $env = append $env . }}{{ end }}{{ end -}}
+{{- if eq $mode "node" -}}
+{{- $env = append $env (dict "name" "HOST_IP" "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.hostIP"))) -}}
+{{- range .agent.ports }}{{ if eq .name "mesh" }}{{ $_ := set . "hostPort" .containerPort }}{{ end }}{{ end -}}
+{{- end -}}
+{{- with get (dict "pod" "[$(POD_IP)]:7400" "node" "[$(HOST_IP)]:7400" "outbound" "none") $mode -}}
+{{- $env = append $env (dict "name" "LOADSWARM_ADVERTISE" "value" ($.values.mesh.advertise | default .)) -}}
+{{- end -}}
+{{- $_ := set .agent "env" $env -}}
+{{- end -}}
+
 {{/* Renders a DaemonSet or Deployment of agents. It takes {root, file} and optionally {replicas}. */}}
 {{- define "loadswarm.agents" -}}
 {{- $values := .root.Values -}}
@@ -89,6 +105,7 @@
 {{- if $values.api.enabled -}}
 {{- include "loadswarm.patch" (dict "root" .root "spec" $spec "component" "api" "secret" $values.api.tokenSecret) -}}
 {{- end -}}
+{{- include "loadswarm.site" (dict "values" $values "agent" $agent) -}}
 {{- $metadata := $object.spec.template.metadata -}}
 {{- include "loadswarm.label" (dict "metadata" $metadata "labels" (merge (dict) ($values.podLabels | default dict) ($values.commonLabels | default dict)) "value" "podLabels") -}}
 {{- include "loadswarm.annotate" (dict "metadata" $metadata "annotations" $values.podAnnotations) -}}

@@ -34,6 +34,16 @@ export const UP = {
     flag("remote-write-url", "string", "URL", "push metrics to this Prometheus remote write URL; '' turns that off"),
     { ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"), default: null },
     flag("pull-secret", "string", "NAME", "Secret in the namespace that logs in to the registry"),
+    flag("zone", "string", "ZONE", "zone of all agents (default: that of each one's node, from Kubernetes 1.35 on)"),
+    flag(
+      "mesh",
+      "string",
+      "MODE",
+      "pod or node: other sites dial that address; outbound: agents only dial out (default: closed)",
+    ),
+    flag("mesh-from", "list", "CIDR,…", "addresses that may connect with --mesh pod or node (default: all)"),
+    flag("join", "list", "HOST:PORT,…", "form one swarm with these agents of other sites"),
+    flag("keys-from", "string", "CONTEXT", "copy the swarm and operator keys from the same namespace in this context"),
     {
       ...flag("timeout", "duration", "TIME", "give up after this long without progress", { min: 1000 }),
       default: 300_000,

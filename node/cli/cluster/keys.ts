@@ -1,12 +1,15 @@
 // Makes the Secrets of a swarm that it still lacks. A key that exists is never replaced, because agents are using it.
 
 import { randomBytes } from "node:crypto";
+import { placeText } from "../../client/kubernetes/failures.ts";
+import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { OPERATOR_SECRET, operatorKeyIn } from "../../client/kubernetes/operator-key.ts";
+import { LoadswarmError } from "../../common/errors.ts";
 import { newOperator, operatorOf } from "../../wire/permit.ts";
 import { newSwarmKey } from "../swarm-key.ts";
 import type { KubeObject } from "./objects.ts";
 
-const SWARM_KEY = "loadswarm-swarm-key";
+export const SWARM_KEY = "loadswarm-swarm-key";
 const TOKENS = "loadswarm-api-tokens";
 export const SECRET_NAMES = [SWARM_KEY, TOKENS, OPERATOR_SECRET];
 
@@ -16,9 +19,39 @@ export interface Keys {
   readonly operator: string;
 }
 
+/** All sites of a swarm have these keys, which are in base64 as in a Secret. Each site has a token of its own. */
+export interface SharedKeys {
+  readonly swarm: string;
+  readonly operator: string;
+}
+
+/** Reads the keys of another cluster, and checks them against `existing`. @throws LoadswarmError USAGE */
+export async function sharedKeys(source: Kubectl, existing: readonly KubeObject[]): Promise<SharedKeys> {
+  const place = placeText(source.place);
+  const read = async (name: string, field: string): Promise<string> => {
+    const theirs = await source.get<KubeObject>("secret", name).catch((error: unknown) => {
+      if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
+      throw error;
+    });
+    const key: string | undefined = theirs?.["data"]?.[field];
+    if (!key) {
+      const hint = "Run `loadswarm up` there first, with the same namespace. Nothing was changed.";
+      throw new LoadswarmError("USAGE", `--keys-from finds no Secret ${name} with ${field} in ${place}`, hint);
+    }
+    if ((secretIn(existing, name)?.["data"]?.[field] ?? key) === key) return key;
+    const hint = "Agents are using that key, so remove them first with `loadswarm down`. Nothing was changed.";
+    throw new LoadswarmError("USAGE", `this swarm already has another ${field} than ${place}`, hint);
+  };
+  return { swarm: await read(SWARM_KEY, "swarm.key"), operator: await read(OPERATOR_SECRET, "operator.key") };
+}
+
+export function secretIn(objects: readonly KubeObject[], name: string): KubeObject | undefined {
+  return objects.find(({ kind, metadata }) => kind === "Secret" && metadata.name === name);
+}
+
 /** `existing` are the objects of the namespace. @throws LoadswarmError CONFIG_INVALID */
-export function keysBeside(existing: readonly KubeObject[]): Keys {
-  const found = (name: string) => existing.find(({ kind, metadata }) => kind === "Secret" && metadata.name === name);
+export function keysBeside(existing: readonly KubeObject[], shared?: SharedKeys): Keys {
+  const found = (name: string) => secretIn(existing, name);
   const encoded = (text: string): string => Buffer.from(text).toString("base64");
   // Jobs read the token beside the operator's key, and agents from a Secret of their own.
   const token =
@@ -26,8 +59,13 @@ export function keysBeside(existing: readonly KubeObject[]): Keys {
     found(OPERATOR_SECRET)?.["data"]?.token ??
     encoded(`kubernetes ${randomBytes(32).toString("hex")}\n`);
   const operator =
-    found(OPERATOR_SECRET) ?? secret(OPERATOR_SECRET, { "operator.key": encoded(newOperator().pem), token });
-  const all = [secret(SWARM_KEY, { "swarm.key": encoded(newSwarmKey()) }), secret(TOKENS, { tokens: token }), operator];
+    found(OPERATOR_SECRET) ??
+    secret(OPERATOR_SECRET, { "operator.key": shared?.operator ?? encoded(newOperator().pem), token });
+  const all = [
+    secret(SWARM_KEY, { "swarm.key": shared?.swarm ?? encoded(newSwarmKey()) }),
+    secret(TOKENS, { tokens: token }),
+    operator,
+  ];
   return {
     missing: all.filter(({ metadata }) => found(metadata.name) === undefined),
     operator: operatorOf(operatorKeyIn(operator["data"])),

@@ -97,9 +97,10 @@ function ofScheduling(pod: KubeObject): Problem | null {
   const { reason, message = "" } = conditionOf(pod, "PodScheduled") ?? {};
   if (reason !== "Unschedulable") return null;
   const { cpu, memory } = pod["spec"].containers[0].resources.requests;
+  const hasHostPort = pod["spec"].containers[0].ports?.some(({ hostPort }: Fields) => hostPort);
   return {
     text: `no node has room for another agent with ${cpu} CPU and ${memory} of memory: ${message.replace(/\.? (no new claims|preemption:).*/s, "")}`,
-    hint: "Ask for less with --agents, --cpu or --memory, or add nodes.",
+    hint: `Ask for less with --agents, --cpu or --memory, or add nodes.${hasHostPort ? " With --mesh node, a node holds one agent." : ""}`,
     isLasting: false,
   };
 }

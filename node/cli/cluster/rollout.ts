@@ -12,6 +12,7 @@ import type { Io } from "../../common/io.ts";
 import { list } from "./namespace.ts";
 import { CHECKSUM, type KubeObject, MANAGED_BY } from "./objects.ts";
 import { type Problem, problemOf } from "./pod-problems.ts";
+import type { Site } from "./sites.ts";
 
 /** Each poll starts a kubectl and lists every pod. */
 export const POLL_MS = 1500;
@@ -21,16 +22,23 @@ const PATIENCE_MS = 10_000;
 export interface Waiting {
   readonly kubectl: Kubectl;
   readonly client: FailoverClient;
+  readonly site: Site;
   /** The wait ends after this long without progress. */
   readonly timeoutMs: number;
   readonly say: (text: string) => void;
+}
+
+export interface Formed {
+  readonly pods: readonly KubeObject[];
+  /** This counts the members at other sites. */
+  readonly others: number;
 }
 
 interface State {
   readonly progress: string;
   readonly problem: Problem | null;
   /** This is set when the swarm is complete. */
-  readonly agents?: number;
+  readonly formed?: Formed;
 }
 
 /** The client uses the swarm's own token, because one in the user's environment belongs to another swarm. */
@@ -38,8 +46,8 @@ export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
   return new FailoverClient(() => podDirectory(`k8s://${place.namespace}`, place.context, null, io));
 }
 
-/** Resolves to the number of agents. @throws LoadswarmError UNREACHABLE */
-export async function untilOneSwarm(waiting: Waiting): Promise<number> {
+/** @throws LoadswarmError UNREACHABLE */
+export async function untilOneSwarm(waiting: Waiting): Promise<Formed> {
   const { kubectl, timeoutMs, say } = waiting;
   /** This has when each state of progress and each kind of problem was first seen. Pods that fail in turn add nothing. */
   const seenAtMs = new Map<string, number>();
@@ -49,7 +57,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<number> {
       if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
       return { progress, problem: { text: error.message, hint: error.hint, isLasting: false } };
     });
-    if (state.agents !== undefined) return state.agents;
+    if (state.formed !== undefined) return state.formed;
     if (state.progress !== progress) say((progress = state.progress));
     if (problem?.isLasting === false && !seenAtMs.has(problem.hint)) say(`waiting: ${problem.text}\n  ${problem.hint}`);
     const nowMs = performance.now();
@@ -60,7 +68,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<number> {
   }
 }
 
-async function stateOf({ kubectl, client }: Waiting): Promise<State> {
+async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
   const all = await list(
     kubectl,
     ["pods", "deployments.apps", "daemonsets.apps"],
@@ -85,16 +93,30 @@ async function stateOf({ kubectl, client }: Waiting): Promise<State> {
     const warnings = await list(kubectl, ["events"], "--field-selector=type=Warning").catch(() => []);
     return { progress, problem: problemOf(workloads, current, warnings) };
   }
-  return membershipOf(client, ready);
+  return membershipOf(client, site, ready, all);
 }
 
-async function membershipOf(client: FailoverClient, pods: readonly KubeObject[]): Promise<State> {
+/** `all` includes the pods that are ending, which must not pass for agents of another site. */
+export async function membershipOf(
+  client: FailoverClient,
+  site: Site,
+  pods: readonly KubeObject[],
+  all: readonly KubeObject[],
+): Promise<State> {
   const { members, quorum } = await fetchMembers((request) => client.call(request));
   const alive = new Set(members.filter(({ state }) => state === "alive").map(({ name }) => name));
   const joined = pods.filter(({ metadata }) => alive.has(metadata.name)).length;
-  const isComplete = joined === pods.length && members.length === joined && quorum !== false;
+  const isComplete =
+    joined === pods.length && (site.mesh !== "closed" || members.length === joined) && quorum !== false;
   const progress = `${joined} of ${pods.length} agents have joined the swarm`;
-  return { progress, problem: null, ...(isComplete && { agents: joined }) };
+  if (!isComplete) return { progress, problem: null };
+  const others = alive.difference(new Set(all.map(({ metadata }) => metadata.name))).size;
+  if (others > 0 || site.join.length === 0) return { progress, problem: null, formed: { pods, others } };
+  const hint = "The other site needs the same keys and --mesh pod or node, and its firewall must admit this cluster.";
+  return {
+    progress,
+    problem: { text: `the agents have met no others at ${site.join.join(", ")}`, hint, isLasting: false },
+  };
 }
 
 async function failureOf(kubectl: Kubectl, progress: string, problem: Problem | null): Promise<LoadswarmError> {

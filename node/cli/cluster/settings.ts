@@ -16,9 +16,10 @@ import { assumptionsOf } from "../capacity/iteration.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { checkImage, checkObjectName } from "./names.ts";
+import { givenSite, type Site } from "./sites.ts";
 
 /** The cluster keeps these as JSON, so a field may only be added. */
-export interface Settings {
+export interface Settings extends Site {
   /** Null means this version's image, which must already be on the nodes. */
   readonly image: string | null;
   readonly isDaemonSet: boolean;
@@ -42,6 +43,10 @@ export const DEFAULTS: Settings = {
   remoteWriteUrl: "",
   hasLocust: false,
   pullSecret: "",
+  zone: "",
+  join: [],
+  mesh: "closed",
+  meshFrom: [],
 };
 
 /** An idle agent takes half of this. */
@@ -83,6 +88,7 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ...(remoteWriteUrl !== null && { remoteWriteUrl }),
     ...(locust !== null && { hasLocust: locust }),
     ...(pullSecret !== null && { pullSecret }),
+    ...givenSite(values),
   };
 }
 

@@ -11,6 +11,7 @@ import {
   manifest,
 } from "./objects.ts";
 import { imageOf, type Settings } from "./settings.ts";
+import { atSite, meshPolicies } from "./sites.ts";
 
 /** The ConfigMap keeps the settings under this annotation, for the next `up`. */
 export const SETTINGS = "loadswarm.io/settings";
@@ -38,6 +39,7 @@ export function swarmObjects(namespace: string, settings: Settings, operator: st
     config,
     manifest("base/network-policy.yaml"),
     apiPolicy,
+    ...meshPolicies(settings),
     manifest("base/service.yaml"),
     manifest("components/api/service.yaml"),
     ...overlay.map((object) => ("template" in object["spec"] ? withAgents(object, settings, config) : object)),
@@ -49,7 +51,7 @@ function pullSecretsOf({ pullSecret }: Settings): Fields {
 }
 
 function configOf(settings: Settings, operator: string): KubeObject {
-  const { allowTargets, remoteWriteUrl, hasLocust } = settings;
+  const { allowTargets, remoteWriteUrl, hasLocust, zone, join } = settings;
   const config = manifest("base/config.yaml");
   config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
   Object.assign(config["data"], {
@@ -62,6 +64,8 @@ function configOf(settings: Settings, operator: string): KubeObject {
     LOADSWARM_TOKEN_FILE: TOKEN_FILE,
     ...(remoteWriteUrl !== "" && { LOADSWARM_REMOTE_WRITE_URL: remoteWriteUrl }),
     ...(hasLocust && { LOADSWARM_PYTHON: "/opt/locust/bin/python" }),
+    ...(zone !== "" && { LOADSWARM_ZONE: zone }),
+    ...(join.length > 0 && { LOADSWARM_JOIN: join.join(",") }),
   });
   return config;
 }
@@ -81,7 +85,7 @@ function withAgents(workload: KubeObject, settings: Settings, config: KubeObject
     limits: { cpu: String(cores), memory },
   };
   Object.assign(pod, pullSecretsOf(settings));
-  Object.assign(pod.containers[0], { image: imageOf(settings), resources });
+  pod.containers[0] = { ...atSite(pod.containers[0], settings), image: imageOf(settings), resources };
   metadata.labels[MANAGED_BY] = "loadswarm";
   metadata.annotations[CHECKSUM] = checksumOf([config["data"], pod]);
   if (workload.kind === "Deployment") spec.replicas = settings.replicas;

@@ -4,12 +4,14 @@ import { placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
-import { keysBeside, SECRET_NAMES } from "../cluster/keys.ts";
+import { type Keys, keysBeside, SECRET_NAMES, secretIn, sharedKeys, SWARM_KEY } from "../cluster/keys.ts";
 import { namespaceOf } from "../cluster/names.ts";
 import { checkRights, list, readNamespace, RESOURCES, type Right, send } from "../cluster/namespace.ts";
-import { isMadeByUp, JOB_LABELS, type KubeObject, manifest, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
+import { isMadeByUp, JOB_LABELS, type KubeObject, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
+import { namespaceFor, relabelled } from "../cluster/pod-security.ts";
 import { swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
 import { DEFAULTS, givenSettings, imageOf, type Settings, sizeFor } from "../cluster/settings.ts";
+import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
@@ -26,10 +28,10 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const { values, positionals, io } = invocation;
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
-  const ownNamespace = marked(manifest("base/namespace.yaml"), namespace);
   if (values["dry-run"]) {
-    const objects = swarmObjects(namespace, await settingsOf(invocation, given, []), "(made by loadswarm up)");
-    io.stdout.write(yamlOf([ownNamespace, ...objects]));
+    const settings = await settingsOf(invocation, given, []);
+    const objects = swarmObjects(namespace, settings, "(made by loadswarm up)");
+    io.stdout.write(yamlOf([namespaceFor(namespace, settings), ...objects]));
     io.stderr.write(`dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}\n`);
     return EXIT.pass;
   }
@@ -42,26 +44,53 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const existing = found === null ? [] : await list(kubectl, [...RESOURCES, "pods"]);
   const own = existing.filter(isMadeByUp);
   const settings = await settingsOf(invocation, given, own);
-  const keys = keysBeside(own);
+  const keys = await keysOf(invocation, namespace, settings, own);
   const secrets = keys.missing.map((secret) => marked(secret, namespace));
   const objects = swarmObjects(namespace, settings, keys.operator);
   checkOthers(kubectl, existing, [...secrets, ...objects]);
+  const changedNamespace = found === null ? [] : await relabelled(kubectl, found, settings, storedIn(own));
+  const closesMesh = settings.mesh === "closed" && own.some((object) => nameOf(object) === MESH_POLICY);
+  if (closesMesh) await checkRights(kubectl, [["delete", "networkpolicies.networking.k8s.io"]]);
 
   say(`${own.length === 0 ? "starting" : "updating"} ${described(settings)} in ${placeText(kubectl.place)}`);
   if (settings.allowTargets.length === 0) warn("the agents may load no target until you give --allow-target", io);
+  if (settings.mesh === "node" && (found === null || changedNamespace.length > 0))
+    warn("the namespace gets the Pod Security level privileged, because --mesh node needs a host port", io);
   // `create` fails if another `up` was quicker, where `apply` would replace its keys.
-  const created = [...(found === null ? [ownNamespace] : []), ...secrets];
+  const created = [...(found === null ? [namespaceFor(namespace, settings)] : []), ...secrets];
   if (created.length > 0) await send(kubectl, ["create", "--validate=false"], created);
-  await send(kubectl, APPLY, objects);
-  const agents = await untilOneSwarm({ kubectl, client: swarmClient(kubectl, io), timeoutMs: values.timeout, say });
+  await send(kubectl, APPLY, [...changedNamespace, ...objects]);
+  if (closesMesh) await kubectl.run(["delete", MESH_POLICY, "--ignore-not-found"]);
+  const client = swarmClient(kubectl, io);
+  const { pods, others } = await untilOneSwarm({ kubectl, client, site: settings, timeoutMs: values.timeout, say });
+  const [agents, seeds] = [pods.length, joinAddresses(settings, pods).join(",")];
   const address = `k8s://${namespace}${values["kube-context"] === null ? "" : ` --kube-context ${values["kube-context"]}`}`;
   const next = [
-    `${agents === 1 ? "1 agent is" : `${agents} agents are`} one swarm in ${placeText(kubectl.place)}`,
+    `${agents === 1 ? "1 agent is" : `${agents} agents are`} one swarm in ${placeText(kubectl.place)}${others === 0 ? "" : `, with ${others} more at other sites`}`,
+    ...(seeds === "" ? [] : [`  Add a site:  --join ${seeds} --keys-from ${kubectl.place.context ?? "CONTEXT"}`]),
     `  Run a test:  loadswarm publish ${values.for ?? "FILE"} --to ${address}`,
     `  Remove it:   loadswarm down ${address}`,
   ];
   io.stdout.write(printableLines(`${next.join("\n")}\n`));
   return EXIT.pass;
+}
+
+async function keysOf(
+  { values, io }: Invocation<"up">,
+  namespace: string,
+  { join }: Settings,
+  own: readonly KubeObject[],
+): Promise<Keys> {
+  const context = values["keys-from"];
+  if (context !== null)
+    return keysBeside(own, await sharedKeys(await Kubectl.open(namespace, context, io, "--keys-from"), own));
+  if (join.length === 0 || secretIn(own, SWARM_KEY) !== undefined) return keysBeside(own);
+  const hint = "Copy the keys of the other cluster with --keys-from CONTEXT. Nothing was changed.";
+  throw new LoadswarmError("USAGE", "agents with a new swarm key cannot join another site", hint);
+}
+
+function storedIn(own: readonly KubeObject[]): Partial<Settings> {
+  return JSON.parse(own.find(({ kind }) => kind === "ConfigMap")?.metadata.annotations?.[SETTINGS] ?? "{}");
 }
 
 /** What the flags leave open stays as it is in the cluster, also a size that `kubectl scale` has set. */
@@ -70,8 +99,7 @@ async function settingsOf(
   given: Partial<Settings>,
   own: readonly KubeObject[],
 ): Promise<Settings> {
-  const stored = own.find(({ kind }) => kind === "ConfigMap")?.metadata.annotations?.[SETTINGS];
-  const before: Partial<Settings> = JSON.parse(stored ?? "{}");
+  const before = storedIn(own);
   const isDaemonSet = given.isDaemonSet ?? before.isDaemonSet ?? false;
   if (isDaemonSet !== (before.isDaemonSet ?? isDaemonSet)) {
     const message = `the swarm is ${isDaemonSet ? "a Deployment" : "a DaemonSet"}, and up cannot change that`;
@@ -80,6 +108,7 @@ async function settingsOf(
   const live: number | undefined = own.find(({ kind }) => kind === "Deployment")?.["spec"].replicas;
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
   const settings = { ...DEFAULTS, ...before, replicas, ...given };
+  checkSite(settings);
   return values.for === null ? settings : { ...settings, ...(await sizeFor(values.for, settings, io)), ...given };
 }
 

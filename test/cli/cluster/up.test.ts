@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { keysBeside } from "../../../node/cli/cluster/keys.ts";
 import { problemOf } from "../../../node/cli/cluster/pod-problems.ts";
+import { membershipOf } from "../../../node/cli/cluster/rollout.ts";
 import { DEFAULTS } from "../../../node/cli/cluster/settings.ts";
 import { marked, swarmObjects } from "../../../node/cli/cluster/swarm-objects.ts";
 import { FakeCluster, kubeconfig } from "../../client/kubernetes/fake-cluster.ts";
@@ -19,7 +20,34 @@ const installed = (settings) => [
   ...swarmObjects("load", { ...DEFAULTS, ...settings }, keys.operator),
 ];
 
+const ENFORCE = "pod-security.kubernetes.io/enforce";
+const JOIN = ["--mesh", "outbound", "--join", "eu.test:7400"];
+const [theirKey, , theirOperator] = keysBeside([]).missing.map(({ data }) => data);
+const secrets = {
+  "loadswarm-swarm-key": { "swarm.key": atob(theirKey["swarm.key"]) },
+  "loadswarm-operator": { "operator.key": atob(theirOperator["operator.key"]), token: atob(theirOperator.token) },
+};
+
 const REFUSALS = {
+  "a misspelt mesh": [{}, [...UP, "--mesh", "nodes"], /"nodes" is unknown.*did you mean.*node/i],
+  "a long zone": [{}, [...UP, "--zone", "z".repeat(101)], /--zone has 101 characters/],
+  "a site without a port": [{}, [...UP, "--join", "eu.test"], /not HOST:PORT/],
+  "a bad block": [{}, [...UP, "--mesh-from", "10.0.0.0/33"], /not a CIDR block/],
+  "a join from a closed mesh": [{}, [...UP, "--dry-run", "--join", "eu.test:1"], /--join needs a mesh/],
+  "nothing to dial": [{}, [...UP, "--dry-run", "--mesh", "outbound"], /needs --join/],
+  "sources for a closed mesh": [{}, [...UP, "--dry-run", "--mesh-from", "::/0"], /needs --mesh pod or node/],
+  "a join with new keys": [{}, [...UP, ...JOIN], /new swarm key.*--keys-from/s],
+  "keys of an empty cluster": [{}, [...UP, "--keys-from", "prod"], /no Secret loadswarm-swarm-key .* context prod/],
+  "other keys than those in use": [
+    { secrets, objects: installed({}) },
+    [...UP, "--keys-from", "prod"],
+    /another swarm.key/,
+  ],
+  "a host port in the strict namespace of others": [
+    { labels: { [ENFORCE]: "baseline" } },
+    [...UP, "--mesh", "node"],
+    /level baseline/,
+  ],
   "no kubectl": [{ env: { PATH: "/nonexistent" } }, UP, /needs kubectl.*Install it/s],
   "no context": [{ config: kubeconfig("", "dev") }, UP, /no current context.*--kube-context: dev/s],
   "a bare namespace": [{}, ["up", "load"], /"load" is not k8s:\/\/NAMESPACE/],
@@ -68,8 +96,8 @@ describe("refusals before anything is changed", () => {
 });
 
 /** No pod ever comes up in the stand-in, so `up` ends at its timeout. */
-async function up(objects, ...flags) {
-  const cluster = new FakeCluster({ objects });
+async function up(state, ...flags) {
+  const cluster = new FakeCluster(state);
   const { code, out, err } = await runCli([...UP, "--timeout", "1s", ...flags], new FakeIo(cluster.env));
   assert.equal(code, 112, err);
   const sent = (wanted) => cluster.changes.filter(({ command }) => command === wanted).flatMap(({ items }) => items);
@@ -78,7 +106,7 @@ async function up(objects, ...flags) {
 
 describe("up", { concurrency: true }, () => {
   it("names the context, and shows its keys in no output, argument or variable", async () => {
-    const { created, applied, shown } = await up([]);
+    const { created, applied, shown } = await up({});
     assert.match(shown, /^starting 3 agents .* in the namespace load of the context dev\n/);
     const values = created.flatMap(({ data }) => Object.values(data));
     assert.equal(values.length, 4);
@@ -90,7 +118,7 @@ describe("up", { concurrency: true }, () => {
   it("keeps the keys, the earlier settings and a size that kubectl has set", async () => {
     const objects = installed({ image: "r.test/l:1", allowTargets: ["shop.test"], millicores: 250 });
     find(objects, "Deployment/loadswarm").spec.replicas = 7;
-    const { created, applied } = await up(objects, "--memory", "2GiB");
+    const { created, applied } = await up({ objects }, "--memory", "2GiB");
     assert.deepEqual(created, []);
     assert.deepEqual(find(applied, "ConfigMap/loadswarm").data, find(objects, "ConfigMap/loadswarm").data);
     const { replicas, template } = find(applied, "Deployment/loadswarm").spec;
@@ -99,11 +127,56 @@ describe("up", { concurrency: true }, () => {
   });
 
   it("makes only the keys that an interrupted up has left out, with the token that exists", async () => {
-    const { created } = await up(installed({}).slice(0, 2));
+    const { created } = await up({ objects: installed({}).slice(0, 2) });
     assert.deepEqual(
       created.map(({ metadata, data }) => [metadata.name, data.token]),
       [["loadswarm-operator", keys.missing[1].data.tokens]],
     );
+  });
+
+  it("copies the keys of another cluster but not its token, shows neither, and admits nobody if it dials out", async () => {
+    const { created, applied, shown } = await up({ secrets }, ...JOIN, "--keys-from", "prod", "--zone", "us");
+    const [key, , operator] = created.map(({ data }) => data);
+    assert.deepEqual([key, operator["operator.key"]], [theirKey, theirOperator["operator.key"]]);
+    assert.notEqual(operator.token, theirOperator.token);
+    assert.deepEqual(shown.match(/(?<="--context=prod","--namespace=load",)"\w+"/g), ['"get"', '"get"']);
+    assert.ok(!shown.includes(key["swarm.key"]) && !shown.includes(operator["operator.key"]));
+    assert.partialDeepStrictEqual(find(applied, "ConfigMap/loadswarm").data, {
+      LOADSWARM_ZONE: "us",
+      LOADSWARM_JOIN: "eu.test:7400",
+    });
+    const { env } = find(applied, "Deployment/loadswarm").spec.template.spec.containers[0];
+    assert.deepEqual(
+      env.filter(({ name }) => /ZONE|ADVERTISE/.test(name)),
+      [{ name: "LOADSWARM_ADVERTISE", value: "none" }],
+    );
+    assert.equal(find(applied, "NetworkPolicy/loadswarm-mesh").spec.ingress, undefined);
+  });
+
+  it("relaxes Pod Security and the policy for a host port, and restores both when the mesh is closed", async () => {
+    const labels = { "app.kubernetes.io/managed-by": "loadswarm", [ENFORCE]: "restricted" };
+    const opened = await up({ labels, objects: installed({}) }, "--mesh", "node");
+    const [{ metadata }] = opened.applied;
+    assert.equal(metadata.labels[ENFORCE], "privileged");
+    assert.match(opened.shown, /gets the Pod Security level privileged/);
+    const closed = await up({ labels: metadata.labels, objects: installed({ mesh: "node" }) }, "--mesh", "closed");
+    assert.equal(closed.applied[0].metadata.labels[ENFORCE], "restricted");
+    assert.match(closed.shown, /"delete","networkpolicy\/loadswarm-mesh"/);
+  });
+
+  it("waits for an agent of the site that it joins, and takes no pod of its own for one", async () => {
+    const [pod, ending] = [object("Pod", "new"), object("Pod", "old")];
+    const stateWith = (...names) => {
+      const body = { members: names.map((name) => ({ name, state: "alive" })) };
+      return membershipOf(
+        { call: async () => body },
+        { mesh: "outbound", join: ["eu.test:7400"] },
+        [pod],
+        [pod, ending],
+      );
+    };
+    assert.match((await stateWith("new", "old")).problem.text, /no others at eu.test:7400/);
+    assert.deepEqual((await stateWith("new", "far")).formed, { pods: [pod], others: 1 });
   });
 
   it("replaces the pods for another target, and not for another size", () => {

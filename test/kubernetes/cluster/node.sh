@@ -48,7 +48,10 @@ cat >cni/pods.conflist <<END
 {
   "cniVersion": "1.0.0",
   "name": "pods",
-  "plugins": [{ "type": "bridge", "isDefaultGateway": true, "ipam": { "type": "host-local", "subnet": "10.244.$1.0/24" } }]
+  "plugins": [
+    { "type": "bridge", "isDefaultGateway": true, "ipam": { "type": "host-local", "subnet": "10.244.$1.0/24" } },
+    { "type": "portmap", "capabilities": { "portMappings": true } }
+  ]
 }
 END
 # Where root lacks CAP_SYS_RESOURCE, no process can lower its OOM score or raise its limit of open files.

@@ -1,0 +1,41 @@
+// Sets the Pod Security level of the namespace of `up`. Only the level privileged allows the host port of `--mesh node`.
+
+import { placeText } from "../../client/kubernetes/failures.ts";
+import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { checkRights } from "./namespace.ts";
+import { isMadeByUp, type KubeObject, manifest } from "./objects.ts";
+import type { Site } from "./sites.ts";
+import { marked } from "./swarm-objects.ts";
+
+const ENFORCE = "pod-security.kubernetes.io/enforce";
+
+export function namespaceFor(name: string, { mesh }: Site): KubeObject {
+  const namespace = marked(manifest("base/namespace.yaml"), name);
+  if (mesh === "node") namespace.metadata.labels![ENFORCE] = "privileged";
+  return namespace;
+}
+
+/**
+ * Returns the namespace that must be applied, or nothing if the level of the existing one can stay.
+ * @throws LoadswarmError USAGE, UNAUTHORIZED
+ */
+export async function relabelled(
+  kubectl: Kubectl,
+  found: KubeObject,
+  site: Site,
+  before: Partial<Site>,
+): Promise<KubeObject[]> {
+  const level = found.metadata.labels?.[ENFORCE] ?? "privileged";
+  const isTooStrict = site.mesh === "node" && level !== "privileged";
+  if (!isMadeByUp(found)) {
+    if (!isTooStrict) return [];
+    const message = `--mesh node needs a host port, which the Pod Security level ${level} of ${placeText(kubectl.place)} forbids`;
+    const hint = `Use --mesh pod or outbound, or ask for the label ${ENFORCE}=privileged. Nothing was changed.`;
+    throw new LoadswarmError("USAGE", message, hint);
+  }
+  const givesUpHostPort = before.mesh === "node" && site.mesh !== "node";
+  if (!isTooStrict && !givesUpHostPort) return [];
+  await checkRights(kubectl, [["patch", "namespaces"]]);
+  return [namespaceFor(found.metadata.name, site)];
+}
