@@ -173,6 +173,8 @@ export interface Exchange {
   readonly resetCode?: number | undefined;
   /** The response body, which is empty unless the request set `keepBody`. */
   readonly body: Buffer;
+  /** The built-in HTTP clients count the bytes of the response body, whether it is kept or not. */
+  readonly bodyBytes?: number;
 }
 
 /** Records counters and trends of a driver's own, with the tags of the step from whose sink it was taken. */

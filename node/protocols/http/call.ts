@@ -23,6 +23,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   endMs = 0;
   bytesSent = 0;
   bytesReceived = 0;
+  bodyBytes = 0;
   before: Expiring | null = null;
   after: Expiring | null = null;
   readonly request: PreparedRequest;
@@ -110,6 +111,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   /** Takes a piece of the response body. Returns false if the response exceeds a size limit. */
   protected acceptBody(bytes: Buffer, from: number, to: number): boolean {
+    this.bodyBytes += to - from;
     const { onBody } = this.request;
     if (onBody !== undefined && this.status < 300) {
       onBody(this, bytes, from, to);

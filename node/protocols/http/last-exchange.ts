@@ -55,6 +55,10 @@ export abstract class LastExchange implements Exchange {
     return this.last?.bytesReceived ?? 0;
   }
 
+  get bodyBytes(): number {
+    return this.last?.bodyBytes ?? 0;
+  }
+
   get body(): Buffer {
     return this.last?.body ?? NO_BODY;
   }

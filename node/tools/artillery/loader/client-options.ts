@@ -1,6 +1,5 @@
 // Checks the options and headers that Artillery hands on to its clients. Each is obeyed, by a script at least, or refused.
 
-import { UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
 import { REQUEST_OPTIONS, SOCKET_OPTIONS, TLS_OPTIONS, unsupportedSocketOptions } from "../plan/client-options.ts";
 import type { Place } from "./notes.ts";
 import { mapOf, type Values } from "./values.ts";
@@ -42,6 +41,6 @@ function needScriptFor(keys: readonly string[], options: Values, at: Place): voi
 }
 
 function checkHeaders({ headers }: Values, at: Place): void {
-  for (const name of Object.keys(mapOf(headers)).filter((each) => UNSENDABLE_HEADERS.has(each.toLowerCase())))
+  for (const name of Object.keys(mapOf(headers)).filter((each) => each.toLowerCase() === "transfer-encoding"))
     at.below("headers", name).refuseRun("cannot be sent, because loadswarm frames its requests itself; remove it");
 }

@@ -161,9 +161,9 @@ function overOf({ over }: Values, { scope }: FlowContext, at: Place): Rounds {
 }
 
 /** The rounds of a loop whose length depends on a variable are taken to be this many. */
-const ASSUMED_ROUNDS = 100;
+export const ASSUMED_ROUNDS = 100;
 /** A pause that comes from a variable is taken to be this long. */
-const ASSUMED_PAUSE_MS = 100_000;
+export const ASSUMED_PAUSE_MS = 100_000;
 
 /** Returns how long converted steps can take. A loop without an end counts as one round. */
 export function longestMs(steps: unknown, timeoutMs: number): number {

@@ -24,7 +24,7 @@ import { splitWsTarget } from "./websocket.ts";
 const MAX_REDIRECTS = 10;
 /** Artillery waits for its last user without a limit. The plan waits as long as a user can take, within these bounds. */
 export const MIN_GRACEFUL_STOP_MS = 30_000;
-const MAX_GRACEFUL_STOP_MS = 86_400_000;
+export const MAX_GRACEFUL_STOP_MS = 86_400_000;
 
 /** An arrival that is late on a busy machine is dropped, which would leave nothing of a run with a single user. */
 const ONE_USER = { executor: "shared-iterations", vus: 1, iterations: 1 };

@@ -37,7 +37,7 @@ export const REQUEST_KEYS = [
   ...REQUEST_OPTIONS,
 ];
 /** A script sends these headers, and a plan may not. */
-const OF_A_SCRIPT = /^(?:te|trailer|keep-alive|proxy-connection)$/i;
+const OF_A_SCRIPT = /^(?:te|trailer|keep-alive|proxy-connection|expect|upgrade|http2-settings)$/i;
 const MAX_NAME_LENGTH = 190;
 
 export function refuseHooks(options: Values, at: Place): void {
@@ -187,7 +187,8 @@ export function convertedHeaders({ values, at }: Section, scope: Scope): Values 
   const headers: Values = {};
   for (const [name, value] of Object.entries(values)) {
     const text = field(Array.isArray(value) ? value.join(", ") : value, scope, at.below(name));
-    const note = closesConnection(name, text) || OF_A_SCRIPT.test(name) ? "noteForPlan" : "note";
+    const isImplied = /^upgrade: websocket$/i.test(`${name}: ${text}`);
+    const note = closesConnection(name, text) || (OF_A_SCRIPT.test(name) && !isImplied) ? "noteForPlan" : "note";
     if (isTransportHeader(name)) at.below(name)[note]("was left out, because loadswarm sets this header itself");
     // A header that is only a variable without a value is not sent.
     else if (text !== "" || !hasTemplate(value)) headers[name.toLowerCase()] = text;

@@ -28,7 +28,7 @@ const REPORTING_PLUGINS = [
   "datadog",
   "influxdb",
 ];
-const DEFAULT_TIMEOUT_SECONDS = 10;
+export const DEFAULT_TIMEOUT_SECONDS = 10;
 /** Artillery asks for these codings unless a request has `gzip: false`. */
 const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 /** Matches a template whose value differs between users. */

@@ -6,7 +6,7 @@ import { itemsOf, type Loose } from "./bundle.ts";
 import { applyCaptures } from "./captures.ts";
 import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
-import { countApdex, verdictsOf } from "./plugins.ts";
+import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
 import { fillParams, requestOf, withTarget } from "./request.ts";
 import { fill, isPlain } from "./templates.ts";
 import { type Scope, Step } from "./test.ts";
@@ -88,15 +88,18 @@ class RequestStep {
     if (before.own.length > 0) await this.#callAll(before.own, [params], BEFORE, user);
     fillParams(params, written, user);
     const endpoint = grouped ?? this.#endpointOf(params["url"], params["name"]);
+    const isCaptured = written["capture"] !== undefined || written["match"] !== undefined;
+    const isSeen =
+      isCaptured || after.ofScenario.length + after.own.length > 0 || Boolean(this.#scope.context.observer);
     let result: Result;
     try {
-      result = await this.#send(params, user);
+      // A body that nothing reads is only counted, so it may have any size.
+      result = await this.#send(params, isSeen || readsBody(params["expect"]), user);
     } catch (error) {
       if (error instanceof Failure) await this.#onError(error, params, endpoint, user);
       throw error;
     }
-    const isCaptured = written["capture"] !== undefined || written["match"] !== undefined;
-    const isRead = isCaptured || this.#plugins.includes("expect") || after.ofScenario.length + after.own.length > 0;
+    const isRead = isSeen || this.#plugins.includes("expect");
     const response = isRead ? this.#responseOf(result, params) : {};
     const missed = isCaptured ? applyCaptures(written, response["body"], response["headers"], user) : null;
     if (after.ofScenario.length > 0) await this.#callAll(after.ofScenario, [params, response], AFTER, user);
@@ -114,7 +117,7 @@ class RequestStep {
     for (const hook of hooks) await user.call(fill(hook, user.context), all, how);
   }
 
-  #send(params: Loose, user: User): Promise<Result> {
+  #send(params: Loose, keepBody: boolean, user: User): Promise<Result> {
     const { context } = user;
     const { request, url } = requestOf(params, this.#step.name, user);
     const hasOwn = isPlain(params["cookie"]);
@@ -127,7 +130,7 @@ class RequestStep {
     }
     const maxRedirects = params["followRedirect"] ? (params["maxRedirects"] ?? DEFAULT_REDIRECTS) : 0;
     const sendsCookies = hasOwn || user.usesCookies || context["_enableCookieJar"] === true;
-    return transfer(request, { step: this.#step, maxRedirects, isOfFlow: true, sendsCookies }, user);
+    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, isOfFlow: true, sendsCookies }, user);
   }
 
   async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {
@@ -149,7 +152,7 @@ class RequestStep {
       if (name === "set-cookie") (headers[name] ??= []).push(value);
       else headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
     }
-    const isEncoded = headers["content-encoding"] !== undefined && params["gzip"] !== false;
+    const isEncoded = request.keepBody && headers["content-encoding"] !== undefined && params["gzip"] !== false;
     const phases = phasesOf(exchange);
     const end = Date.now();
     const url = request.origin + request.path;

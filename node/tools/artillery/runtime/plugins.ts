@@ -57,6 +57,11 @@ export interface Verdict {
   readonly passed: boolean;
 }
 
+export function readsBody(written: unknown): boolean {
+  const keys = itemsOf(written).flatMap((item) => Object.keys(item ?? {}));
+  return keys.some((key) => !["statusCode", "notStatusCode", "hasHeader", "headerEquals", "cdnHit"].includes(key));
+}
+
 /** Of an item of a list, only the first key counts. */
 export function verdictsOf(written: unknown, response: Loose, options: Loose, context: TemplateContext): Verdict[] {
   const entries = Array.isArray(written)

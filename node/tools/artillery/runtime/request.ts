@@ -5,7 +5,6 @@ import { basename, dirname, resolve } from "node:path";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
-import { UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
 import { TLS_OPTIONS } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
@@ -17,8 +16,8 @@ const REFUSED = "ERR_GOT_REQUEST_ERROR";
 const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
-const OWN_CONNECTION: HttpOptions = { pool: "per-iteration" };
-export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared" };
+const OWN_CONNECTION: HttpOptions = { pool: "per-iteration", passesHeaders: true };
+export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared", passesHeaders: true };
 /** Artillery gives its users no agent for HTTP/2, so they share the default one. */
 const HTTP2: HttpOptions = { pool: "shared", version: "auto", streams: 100 };
 
@@ -108,7 +107,7 @@ export function headerList(headers: Loose, refuse: (reason: string, code?: strin
     const value: unknown = headers[name];
     if (value === undefined || name === "content-length") continue;
     if (name === "connection" && !closesConnection(name, value)) continue;
-    if (UNSENDABLE_HEADERS.has(name)) refuse(`the header ${name} is not supported`);
+    if (name === "transfer-encoding") refuse(`the header ${name} is not supported`);
     if (!TOKEN.test(name)) refuse(`the name of a header ${REASON.forbiddenCharacter}`, "ERR_INVALID_HTTP_TOKEN");
     if (value === null) refuse(`header ${name} is null`);
     for (const each of Array.isArray(value) ? value : [value]) {

@@ -69,7 +69,7 @@ function receive({ origin, path }: PreparedRequest, exchange: Exchange, user: Us
   }
   metrics.count(`http.codes.${status}`);
   metrics.count("http.responses");
-  metrics.count("http.downloaded_bytes", Number(exchange.header("content-length")) || exchange.body.length);
+  metrics.count("http.downloaded_bytes", Number(exchange.header("content-length")) || exchange.bodyBytes!);
   metrics.observe("http.response_time", firstByteMsOf(exchange));
   metrics.observe(`http.response_time.${Math.floor(status / 100)}xx`, firstByteMsOf(exchange));
   if (config["http"]?.extendedMetrics !== true) return;

@@ -128,6 +128,19 @@ describe("a processor", { concurrency: 2 }, () => {
     assert.deepEqual([aggregate.counters["rows.sum"], inPeriods], [66, 66]);
   });
 
+  it("is not needed to send expect, or to download more than a kept body may have", async () => {
+    const server = createServer().on("checkContinue", (_, response) => {
+      response.writeContinue();
+      response.writeHead(200).end(Buffer.alloc(20e6));
+    });
+    await once(server.listen(0, "127.0.0.1").unref(), "listening");
+    const post = { url: "/", body: "a", headers: { expect: "100-continue" }, expect: { statusCode: 200 } };
+    const config = { target: `http://127.0.0.1:${server.address().port}`, processor: null, plugins: { expect: {} } };
+    const test = await prepare({}, [{ flow: [{ post }] }], config);
+    const { code, stderr } = await test.run("--workers", "1");
+    assert.deepEqual([code, test.report().aggregate.counters["http.downloaded_bytes"]], [0, 20e6], stderr);
+  });
+
   it("cannot fetch from a host that the allow-list refuses", async () => {
     const code = 'exports.get = async ({ vars }) => void (await fetch(vars.target + "/fetched"));';
     const test = await prepare({ "hooks.js": code }, [calling("get")]);

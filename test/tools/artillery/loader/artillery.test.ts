@@ -167,7 +167,7 @@ describe("a command that takes an Artillery file", () => {
       [{ config: "ws: { followRedirects: true }" }, /:3:9 .*not supported/],
       [{ config: "http: { cookieJarOptions: { prefixSecurity: strict } }" }, /:3:\d+ .*cannot be strict/],
       [{ step: "get: { url: /, https: { ciphers: a } }" }, /:7:\d+ .*ciphers: is not supported/],
-      [{ step: "post: { url: /, headers: { Expect: 100-continue } }" }, /:7:\d+ .*cannot be sent/],
+      [{ step: "post: { url: /, headers: { Transfer-Encoding: chunked } }" }, /:7:\d+ .*cannot be sent/],
     ])
       for (const [command, code] of Object.entries({ validate: 104, "artillery run": 1, convert: 0 })) {
         const result = await runCli([...command.split(" "), fileWith(parts)]);
@@ -186,6 +186,15 @@ describe("a command that takes an Artillery file", () => {
     const { code, err } = await runCli(["artillery", "run", file, "--allow-target", "127.0.0.1"]);
     assert.match(err, /^[^\n]*:7:9 .*nothing defines \{\{ typo \}\}.*\n.*may not be sent to 127\.0\.0\.2/);
     assert.equal(code, 1);
+  });
+
+  it("waits for an interpreted user that takes hours", async () => {
+    const parts = {
+      config: "phases: [{ duration: 9, arrivalRate: 1 }]",
+      step: "{ loop: [{ think: 60 }], count: 120 }",
+    };
+    const { plan } = await loadSource(fileWith(parts), { command: {} }, new FakeIo());
+    assert.deepEqual([plan.kind, plan.scenarios[0].gracefulStopMs], ["artillery", 7_210_000]);
   });
 
   it("runs a payload without a header that is too large for a plan, which convert refuses", async () => {

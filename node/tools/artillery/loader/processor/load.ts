@@ -23,18 +23,20 @@ import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
 import type { ArtilleryFlags } from "../../flags.ts";
+import { durationMsOf } from "../../plan/names.ts";
 import { ARTILLERY_BUNDLE } from "../../row.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
 import { fill, FUNCTIONS } from "../../runtime/templates.ts";
 import { errorOf, originOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
+import { ASSUMED_PAUSE_MS, ASSUMED_ROUNDS } from "../flow.ts";
 import { Place } from "../notes.ts";
 import { payloadsOf } from "../payload.ts";
 import { loadOf } from "../phases.ts";
-import { checkTarget, ensuredBy, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
+import { checkTarget, ensuredBy, MAX_GRACEFUL_STOP_MS, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
 import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
 import type { Script } from "../script.ts";
-import { checkKeys, noteEarlyTemplate } from "../settings.ts";
+import { checkKeys, DEFAULT_TIMEOUT_SECONDS, noteEarlyTemplate } from "../settings.ts";
 import type { Environment } from "../templates.ts";
 import { tlsOf } from "../tls.ts";
 import { type Values, listOf, mapOf } from "../values.ts";
@@ -108,7 +110,7 @@ export async function loadWithProcessor(
     scenarios: {
       [scenarioNameOf(flows.scenarios)]: configAt
         .below("phases")
-        .gives({ ...scenarioOf(load, survey.hasEndlessLoop ? MIN_GRACEFUL_STOP_MS : LONGEST_USER_MS), exec: "flow" }),
+        .gives({ ...scenarioOf(load, waitMsOf(flows.scenarios, config, survey)), exec: "flow" }),
     },
     ...filled("thresholds", thresholds),
   };
@@ -116,6 +118,21 @@ export async function loadWithProcessor(
   const loaded = planOf(script, at.gives(plan), withBlobs(JSON.stringify(plan), contents, maxFilesBytes), at, context);
   const origins = survey.originsWith({ $env: system, $processEnvironment: system });
   return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
+}
+
+/** Returns how long the run waits for its last user. Without a processor, the steps tell how long one can take. */
+function waitMsOf(scenarios: readonly Loose[], config: Loose, { hasEndlessLoop }: Survey): number {
+  if (hasEndlessLoop) return MIN_GRACEFUL_STOP_MS;
+  if (config["processor"]) return LONGEST_USER_MS;
+  const timeoutMs = 1000 * (Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS);
+  const longestMs = (step: Loose): number => {
+    if (Array.isArray(step)) return step.reduce((sum, each) => sum + longestMs(each), 0);
+    const { think, loop, parallel, count, over } = step;
+    if (loop) return longestMs(loop) * (Array.isArray(over) ? over.length : Number(count) || ASSUMED_ROUNDS);
+    if (parallel) return longestMs(parallel);
+    return think === undefined ? timeoutMs : (durationMsOf(think) ?? ASSUMED_PAUSE_MS);
+  };
+  return Math.min(MAX_GRACEFUL_STOP_MS, Math.max(LONGEST_USER_MS, ...scenarios.map(({ flow }) => longestMs(flow))));
 }
 
 function builtInVariables({ file, environment }: Script, flags: ArtilleryFlags): Loose {
