@@ -3,10 +3,29 @@
 import type { HttpOptions } from "../engine/base/driver.ts";
 import { valid } from "../plan/syntax/read-result.ts";
 import { readDuration } from "../plan/syntax/units.ts";
-import type { HttpSettings } from "../plan/types.ts";
+import type { HttpSettings, Scenario } from "../plan/types.ts";
+
+type Settings = HttpSettings & Pick<HttpOptions, "pool" | "sharesLast">;
+
+/** RFC 9113 (6.5.2) recommends that a server allows at least this many streams. Its own limit applies if that is lower. */
+const SHARED_STREAMS = 100;
+
+/**
+ * Nothing bounds the requests in flight of a rate without `maxVUs`. If each had an HTTP/2 connection of its own, a target
+ * that stalls would get a handshake for every arrival, and stall even more.
+ */
+export function settingsOf(
+  { http, executor }: Scenario,
+  isHttp2 = (http?.version ?? 1.1) !== 1.1,
+): Settings | undefined {
+  const isUnbounded = "curve" in executor && executor.maxVUs === null;
+  const mayShare =
+    http?.streams === undefined && (http?.close ?? "keep") === "keep" && (http?.pool ?? "shared") === "shared";
+  return isHttp2 && isUnbounded && mayShare ? { ...http, streams: SHARED_STREAMS, sharesLast: true } : http;
+}
 
 /** `origins` are the plan's targets, which are the only places that a redirect may lead to. */
-export function httpOptionsOf(settings: HttpSettings | undefined, origins: ReadonlySet<string>): HttpOptions | null {
+export function httpOptionsOf(settings: Settings | undefined, origins: ReadonlySet<string>): HttpOptions | null {
   if (settings === undefined) return null;
   const {
     cookies: _,
@@ -21,15 +40,11 @@ export function httpOptionsOf(settings: HttpSettings | undefined, origins: Reado
 }
 
 /** gRPC calls always use HTTP/2 and the built-in client. The settings of their connections come from the scenario. */
-export function callOptionsOf({
-  streams,
-  close,
-  idleTimeout,
-  pool,
-}: HttpSettings & Pick<HttpOptions, "pool"> = {}): HttpOptions {
+export function callOptionsOf({ streams, close, idleTimeout, pool, sharesLast }: Settings = {}): HttpOptions {
   return {
     version: 2,
     ...(streams === undefined ? {} : { streams }),
+    ...(sharesLast && { sharesLast }),
     ...(close === undefined ? {} : { close }),
     ...(pool === undefined ? {} : { pool }),
     ...idleOptionOf(idleTimeout),

@@ -16,6 +16,8 @@ export interface HttpOptions {
   readonly version?: 1.1 | 2 | "auto";
   /** The maximum number of concurrent requests on an HTTP/2 connection, if the target allows it. The default is 1. */
   readonly streams?: number;
+  /** If true, requests share HTTP/2 connections only once the pool has `MAX_UNSHARED_CONNECTIONS`. */
+  readonly sharesLast?: boolean;
   /** The pipeline depth for HTTP/1.1. Only methods that are safe to repeat are pipelined. */
   readonly pipelining?: number;
   /**

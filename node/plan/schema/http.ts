@@ -61,7 +61,8 @@ const ENTRIES = {
   ),
   streams: optional(
     integer(
-      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Default: `1`.",
+      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Without it, a " +
+        "rate that has no `maxVUs` shares connections once a load thread has 64. Default: `1`.",
       1,
       MAX_STREAMS,
     ),

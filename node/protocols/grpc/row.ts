@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import { valid } from "../../plan/syntax/read-result.ts";
-import { callOptionsOf } from "../http-options.ts";
+import { callOptionsOf, settingsOf } from "../http-options.ts";
 import type { Row } from "../row.ts";
 
 const require = createRequire(import.meta.url);
@@ -12,7 +12,7 @@ export const ROW: Row<"grpc"> = {
   usesCookies: false,
   compile(step, { scenario, protos }) {
     const expectedCodes = step.checks.find((check) => check.kind === "status")?.grpc;
-    const http = callOptionsOf(scenario.http);
+    const http = callOptionsOf(settingsOf(scenario, true));
     const { message } = step;
     if (protos!.isReflected(step.grpc)) {
       const settings = { ...message?.settings, reflectedFor: protos };

@@ -25,10 +25,10 @@ export class Http2Client implements Driver {
     const common = { guard, count, idleReaper: this.#idleReaper, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
     this.#origins = new Pools(
       users,
-      ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
-      (url, route, { streams = 1, version }) => {
+      ({ streams = 1, sharesLast = false, version }) => `${streams} ${sharesLast} ${version === "auto"}`,
+      (url, route, { streams = 1, sharesLast = false, version }) => {
         const protocols = version === "auto" ? ["h2", "http/1.1"] : ["h2"];
-        return new Origin(new URL(url), { ...common, route, streams, protocols });
+        return new Origin(new URL(url), { ...common, route, streams, sharesLast, protocols });
       },
     );
   }

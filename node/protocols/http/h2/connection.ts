@@ -46,6 +46,8 @@ export interface ConnectionOwner {
   readonly readBuffer: Buffer;
   /** The number of concurrent streams to assume for a connection whose SETTINGS have not arrived yet. */
   readonly streams: number;
+  /** If true, a connection usually carries several requests, so it writes their frames together. */
+  readonly batches: boolean;
   readonly idleTimeout: IdleTimeout;
   /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
@@ -107,7 +109,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     };
     const socket = owner.open({ buffer: owner.readBuffer, callback });
     this.#socket = socket;
-    this.#sender = new Sender(socket, owner.streams > 1, () => this.#receiver.progress());
+    this.#sender = new Sender(socket, owner.batches, () => this.#receiver.progress());
     this.#timings = new ConnectTimings(socket, isTls, () => this.#sendPreface());
     socket.once("end", () => this.#onLost(CLOSED));
     socket.on("error", (error) => this.#onLost(errorOfSocketError(error)));

@@ -45,3 +45,9 @@ export const STAGING_BYTES = 16 * 1024;
  * would hold up the VUs of a test whose target is shedding load.
  */
 export const REFUSAL_WAITS_MS = [0, 10, 100];
+
+/**
+ * With `sharesLast`, a thread opens this many connections to an origin before its requests share them. Fewer would reach
+ * fewer servers behind a load balancer, and each further one costs a stalled target a handshake.
+ */
+export const MAX_UNSHARED_CONNECTIONS = 64;

@@ -8,13 +8,14 @@ import { openSocket } from "../../../engine/base/socket.ts";
 import { OriginPool, type PoolOptions } from "../origin-pool.ts";
 import type { Http2Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";
-import { MAX_MOVES } from "./limits.ts";
+import { MAX_MOVES, MAX_UNSHARED_CONNECTIONS } from "./limits.ts";
 import { NO_ALPN } from "./outcome.ts";
 import { RequestEncoder } from "./request.ts";
 
 export interface OriginOptions extends PoolOptions {
   /** The number of concurrent streams that the plan allows on one connection. */
   readonly streams: number;
+  readonly sharesLast: boolean;
   /** The protocols to offer by ALPN in the TLS handshake. */
   readonly protocols: readonly string[];
 }
@@ -23,6 +24,8 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
   readonly encoder: RequestEncoder;
   streams: number;
   readonly #options: OriginOptions;
+  /** The place of the connection that was shared last. */
+  #turn = 0;
 
   constructor(url: URL, options: OriginOptions, shared: Origin | null = null) {
     super(url, options, shared);
@@ -31,12 +34,16 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     this.encoder = shared?.encoder ?? new RequestEncoder(url);
   }
 
+  get batches(): boolean {
+    return this.streams > 1 && !this.#options.sharesLast;
+  }
+
   forUser(): Origin {
     return new Origin(this.url, this.#options, this);
   }
 
   send(call: Http2Call): void {
-    const connection = this.#take(call);
+    const connection = this.#take(call) ?? this.#share();
     if (connection === null) this.connectQueue.enqueue(call);
     else this.assign(connection, call);
   }
@@ -73,7 +80,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
       if (call === null) break;
       if (!connection.isReady || call.resumeAfterWait()) connection.carry(call);
     }
-    if (connection.isFree || !connection.hasRoom) return;
+    if (connection.isFree || !connection.hasRoom || (this.#options.sharesLast && connection.load > 0)) return;
     connection.isFree = true;
     this.free.push(connection);
   }
@@ -91,6 +98,18 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
   protected assign(connection: Connection, call: Http2Call): void {
     connection.carry(call);
     this.hasRoom(connection);
+  }
+
+  /** With `sharesLast`, only idle connections count as free, and the busy ones take further requests in turn. */
+  #share(): Connection | null {
+    if (!this.#options.sharesLast || this.streams === 1) return null;
+    const all = this.connections();
+    if (all.length < MAX_UNSHARED_CONNECTIONS) return null;
+    for (let left = all.length; left > 0; left--) {
+      const connection = all[(this.#turn = (this.#turn + 1) % all.length)]!;
+      if (connection.hasRoom) return connection;
+    }
+    return null;
   }
 
   #take({ startMs, setup, request }: Http2Call): Connection | null {

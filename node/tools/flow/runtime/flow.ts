@@ -9,7 +9,7 @@ import { identityTemplates } from "../../../plan/syntax/identity.ts";
 import { valid } from "../../../plan/syntax/read-result.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan, RequestStep, Scenario, Step, ThinkStep } from "../../../plan/types.ts";
-import { httpOptionsOf } from "../../../protocols/http-options.ts";
+import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
 import type { Protocols } from "../../../protocols/protocols.ts";
 import type { Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
@@ -60,7 +60,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
       identityOf: identities?.compileIdentity(plan.tls!, network!, scope, inputs),
       scenario,
       scope,
-      http: httpOptionsOf(scenario.http, origins),
+      http: httpOptionsOf(settingsOf(scenario), origins),
     });
     const { named, lastingCount, slotCount } = scope;
     const initialSlots = new Array<unknown>(slotCount).fill(null);

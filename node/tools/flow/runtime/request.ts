@@ -10,7 +10,7 @@ import type { RunInputs } from "../../../engine/base/resources.ts";
 import type { Evaluation } from "../../../engine/session/evaluation.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import type { RequestStep } from "../../../plan/types.ts";
-import { httpOptionsOf } from "../../../protocols/http-options.ts";
+import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
 import type { Finish } from "../../../protocols/http/sent-body.ts";
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../../../protocols/table.ts";
@@ -186,7 +186,10 @@ function finishOf(step: RequestStep, compile: Compile): Finish<Variables> | null
 
 function withOwnRedirects(step: RequestStep, context: RequestContext): CompileContext {
   if (step.protocol !== "http" || step.redirects === undefined) return context;
-  return { ...context, http: httpOptionsOf({ ...context.scenario.http, redirects: step.redirects }, context.origins) };
+  return {
+    ...context,
+    http: httpOptionsOf({ ...settingsOf(context.scenario), redirects: step.redirects }, context.origins),
+  };
 }
 
 function always<T>(constant: T): Rendering<T> {
