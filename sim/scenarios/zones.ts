@@ -32,7 +32,7 @@ function zoned(
     name: `zones-${name}`,
     description: `zones share the load 70/20/10, and ${what}`,
     minAgents: 12,
-    seconds: 20,
+    seconds: 24,
     zones: ZONES,
     timeline,
     guarantees: [{ name: "zone shares", lost }, ...guarantees],
