@@ -42,6 +42,15 @@ type ApiConfig = Pick<CheckedConfig, "targetUrl" | "guard" | "apiAccess" | "logL
 /** The body limit leaves room for a maximum-size JSON plan in which every character is escaped. */
 const BODY_LIMIT_BYTES = 2 * MAX_PLAN_BYTES;
 
+/**
+ * Checking our own schemas against the meta-schema, optimising their validators and loading a serialiser that no route
+ * uses would take a tenth of an agent's start.
+ */
+const QUICK_START = {
+  ajv: { customOptions: { meta: false, validateSchema: false, code: { optimize: false } } },
+  schemaController: { compilersFactory: { buildSerializer: () => () => JSON.stringify } },
+};
+
 const STATUS_OF: Readonly<Record<string, number>> = {
   RUN_UNKNOWN: 404,
   RUN_FIXED: 409,
@@ -143,7 +152,7 @@ export async function serveHealth(at: HostPort, agent: AgentSource): Promise<{ s
 function newServer(certificate: Certificate | null = null): FastifyInstance {
   // Fastify types an HTTPS server differently, although the routes see no difference.
   const https = certificate === null ? {} : ({ https: certificate } as object);
-  const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true, ...https });
+  const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true, ...QUICK_START, ...https });
   server.setErrorHandler((error: FastifyError | LoadswarmError, _request, reply) => {
     const { status, body } = errorResponse(error);
     void reply.code(status).send(body);

@@ -1,7 +1,8 @@
 // Chooses the proxy for pushes of metrics and for requests for credentials, from the variables that Go's programs read.
 
+import { createRequire } from "node:module";
 import type { Socket } from "node:net";
-import { Client, type Dispatcher, Pool, ProxyAgent } from "undici";
+import type { Dispatcher, Pool } from "undici";
 import { invalidConfig } from "./errors.ts";
 import { isExempted } from "./no-proxy.ts";
 
@@ -15,6 +16,9 @@ export interface TlsOptions {
 /** A cloud's credentials are served on link-local addresses, which mean another machine to a proxy. */
 const NEVER_PROXIED = "169.254.0.0/16,fe80::/10,fd00:ec2::/32";
 const LOOPBACK = "localhost,127.0.0.0/8,::1";
+
+/** Every command imports this file for its options, and loading undici would delay the start of each. */
+const undici = (): typeof import("undici") => createRequire(import.meta.url)("undici");
 
 /** Returns null if `url` is to be reached directly. @throws LoadswarmError CONFIG_INVALID */
 export function proxyFor(url: URL, env: Environment): string | null {
@@ -43,8 +47,8 @@ export function dispatcherFor(
   options: Pick<Pool.Options, "connections" | "maxResponseSize" | "connectTimeout"> = {},
 ): Dispatcher {
   const common = { ...options, allowH2: false };
-  if (proxy === null) return new Pool(origin, { ...common, connect: tls });
-  return new ProxyAgent({ ...common, uri: proxy, requestTls: tls, proxyTls: { allowH2: false } });
+  if (proxy === null) return new (undici().Pool)(origin, { ...common, connect: tls });
+  return new (undici().ProxyAgent)({ ...common, uri: proxy, requestTls: tls, proxyTls: { allowH2: false } });
 }
 
 /** Opens a tunnel to the host of `url`, for a protocol that undici does not speak. */
@@ -53,7 +57,7 @@ export async function tunnel(proxy: string, { hostname, port, protocol }: URL, s
   const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString("base64");
   const host = `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
   const headers = { host, ...(username !== "" && { "proxy-authorization": `Basic ${login}` }) };
-  const client = new Client(origin, { allowH2: false });
+  const client = new (undici().Client)(origin, { allowH2: false });
   const { statusCode, socket } = await client.connect({ path: host, headers, signal }).finally(() => client.destroy());
   if (statusCode === 200) return socket as Socket;
   socket.on("error", () => undefined).destroy();

@@ -55,7 +55,28 @@ const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-s
  */
 const MODULES_WITH_HOT_CONSTANTS = new Set(["node/engine/session/json-scanner.ts"]);
 
+/**
+ * libp2p has hundreds of modules, and loading them one by one takes a third of an agent's start. They get a bundle of
+ * their own, which the other commands need not read.
+ */
+const LIBP2P_PACKAGES = /^(libp2p$|@libp2p\/|@multiformats\/|datastore-core\/)/;
+const LIBP2P_BUNDLE = "libp2p.cjs";
+
 const STAND_IN = ".stand-in.cjs";
+
+/** @satisfies {import("esbuild").BuildOptions} */
+const BUILD_OPTIONS = {
+  absWorkingDir: PACKAGE,
+  bundle: true,
+  platform: "node",
+  // Node ignores the field `module` and the condition of that name, and so must the bundler.
+  mainFields: ["main"],
+  conditions: [],
+  legalComments: "none",
+  logLevel: "silent",
+  metafile: true,
+  write: false,
+};
 
 /** @param {string} file */
 const inPackage = (file) => relative(PACKAGE, file).replaceAll(sep, "/");
@@ -141,12 +162,16 @@ const program = {
       // `require` cannot find a package that names its files only for `import`, but it can load the file.
       const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
       if (found.errors.length > 0) throw new Error(`the package ${path} is missing`);
+      if (LIBP2P_PACKAGES.test(path)) return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "libp2p" };
       // The bundler would take a path that ends in `.mjs` for an ES module, but what stands in for it is CommonJS.
       return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "required" };
     });
     // An import statement would move to the top of the bundle, where it would load what most runs never use.
     bundler.onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
       contents: `module.exports = bundledRequire(${JSON.stringify(path.replace(STAND_IN, ""))});`,
+    }));
+    bundler.onLoad({ filter: /^/, namespace: "libp2p" }, ({ path }) => ({
+      contents: `module.exports = bundledSibling("${LIBP2P_BUNDLE}")[${JSON.stringify(path.replace(STAND_IN, ""))}]();`,
     }));
     // Each name becomes a variable, which is quicker to create and to read than the getter that esbuild would use.
     bundler.onLoad({ filter: /^/, namespace: "builtin" }, ({ path }) => {
@@ -182,27 +207,50 @@ function lineTable(text, folder) {
  */
 function buildOne(entryPoint, folder, packageUrl) {
   return build({
-    absWorkingDir: PACKAGE,
+    ...BUILD_OPTIONS,
     entryPoints: [{ in: `./${entryPoint}`, out: bundleOf(entryPoint).replace(/\.mjs$/, "") }],
     outdir: folder,
     outExtension: { ".js": ".mjs" },
-    bundle: true,
     format: "esm",
-    platform: "node",
-    // Node ignores the field `module` and the condition of that name, and so must the bundler.
-    mainFields: ["main"],
-    conditions: [],
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     inject: [IN_BUNDLE],
     define: { BUNDLED_PACKAGE_URL: JSON.stringify(packageUrl) },
     plugins: [toolParts(TOOL_PARTS[entryPoint]), program],
     sourcemap: "external",
     sourcesContent: false,
-    legalComments: "none",
-    logLevel: "silent",
-    metafile: true,
-    write: false,
   });
+}
+
+/** This does what node/mesh/plain-xsalsa20.ts does for the sources. @type {Plugin} */
+const plainXsalsa20 = {
+  name: "plain xsalsa20",
+  setup(bundler) {
+    bundler.onLoad({ filter: /xsalsa20.index\.js$/ }, ({ path }) => ({
+      contents: `var WebAssembly;${readFileSync(path, "utf8")}`,
+    }));
+  },
+};
+
+/**
+ * Writes a bundle that has a function to load each of these files. Returns its path and one file of each package in it,
+ * because npm replaces a package as a whole, and every start checks what is returned.
+ * @param {string[]} files
+ * @param {string} folder
+ */
+async function bundleLibp2p(files, folder) {
+  if (files.length === 0) return [];
+  const loaders = files.map((file) => `${JSON.stringify(file)}: () => require(${JSON.stringify(file)})`);
+  const { outputFiles, metafile } = await build({
+    ...BUILD_OPTIONS,
+    stdin: { contents: `"use strict"; module.exports = { ${loaders.join(", ")} };`, resolveDir: PACKAGE },
+    format: "cjs",
+    plugins: [plainXsalsa20],
+  });
+  const written = resolve(folder, LIBP2P_BUNDLE);
+  writeFileSync(written, inAscii(outputFiles[0]?.text ?? ""));
+  const inputs = Object.keys(metafile.inputs).filter((input) => input !== "<stdin>");
+  const byPackage = new Map(inputs.map((input) => [/.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0], input]));
+  return [written, ...Array.from(byPackage.values(), (input) => resolve(PACKAGE, input))];
 }
 
 /**
@@ -221,11 +269,12 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
     return file;
   });
   const read = [...inputs].filter((input) => !/^(required|builtin|absent):[^.]/.test(input));
+  /** @param {string} input */
+  const fileOf = (input) => input.replace(/^(required|libp2p):/, "").replace(STAND_IN, "");
   return [
     ...written,
-    ...["package.json", ...read].map((input) =>
-      resolve(PACKAGE, input.replace(/^required:/, "").replace(STAND_IN, "")),
-    ),
+    ...(await bundleLibp2p(read.filter((input) => input.startsWith("libp2p:")).map(fileOf), folder)),
+    ...["package.json", ...read].map((input) => resolve(PACKAGE, fileOf(input))),
   ];
 }
 

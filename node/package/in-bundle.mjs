@@ -12,6 +12,8 @@ const packageUrl = new URL(BUNDLED_PACKAGE_URL, bundledUrl);
 export const bundledRequire = process.getBuiltinModule("node:module").createRequire(packageUrl);
 /** @param {string} name */
 export const bundledResolve = (name) => pathToFileURL(bundledRequire.resolve(name)).href;
+/** @param {string} name */
+export const bundledSibling = (name) => bundledRequire(fileURLToPath(new URL(name, bundledUrl)));
 /** @param {string} file */
 export const bundledSourceUrl = (file) => new URL(file, packageUrl).href;
 /** @param {string} file */
