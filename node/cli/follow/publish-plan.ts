@@ -94,7 +94,7 @@ async function post(
   };
   try {
     const sizeBytes = plan.blobs.values().reduce((sum, { length }) => sum + length, 0);
-    const limit = plan.blobs.size === 0 ? {} : { timeoutMs: transferMs(sizeBytes) };
+    const limit = plan.blobs.size === 0 ? ({ isGathered: true } as const) : { timeoutMs: transferMs(sizeBytes) };
     const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document, ...limit });
     return response as unknown as PublishResponse;
   } catch (error) {
