@@ -37,7 +37,8 @@ export async function run(args: string[]): Promise<boolean> {
   const target = await NginxTarget.start(net.outside);
   try {
     const fleet = new Fleet(net, folder, options.perProcess);
-    await fleet.fillCompileCache(writePlan(folder, target, options));
+    await fleet.fillCompileCache(writePlan(folder, target, { ...options, delay: 0 }));
+    writePlan(folder, target, options);
     target.clearLog();
     await form(fleet, options);
     return await load(fleet, target, folder, options);

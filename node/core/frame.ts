@@ -139,6 +139,8 @@ export interface Ballot {
   /** The ballot number is the window in which the ballot was opened, so ballot numbers only increase. */
   readonly ballot: number;
   readonly change: ViewChange;
+  /** This stands for a large change that the sender has sent before. The lists of `change` are then empty. */
+  readonly changeDigest?: number;
   readonly votes: Bitset;
   readonly locks: Bitset;
 }
@@ -222,6 +224,8 @@ export interface Query {
   readonly fromPoint?: number;
   /** The sender wants to know whether any interval before `fromPoint` has changed since this swarm time. */
   readonly sinceMs?: number;
+  /** The sender has the recent seconds of a long run before this one. Older agents send them all the same. */
+  readonly fromSecond?: number;
 }
 
 /** A part is the combined results of some members of a view. It includes each member's report at most once. */

@@ -77,6 +77,21 @@ export const UNSTABLE_MS = 400;
  * larger value wastes fewer rounds when the chosen members are gone, and more when their ballots compete.
  */
 export const OPENING_ROUNDS = 4;
+/**
+ * A change that admits more agents than this is large. Only those chosen members may open a ballot for it, and each agent
+ * gossips its lists once. With a larger value, ballots become most of the work of forming a swarm.
+ */
+export const MAX_SMALL_CHANGE = 10;
+/** Members below this protocol level need the lists of a change in every message about its ballot. */
+export const CHANGE_DIGEST_LEVEL = 3;
+/** An agent that waits to be admitted links to at least this many members. With one, a crash would cut it off. */
+export const MIN_CONTACTS = 2;
+/**
+ * While such an agent has more links than this, it closes those that it has not needed for `NEWCOMER_SPARE_LINK_MS`. With
+ * a smaller number it would dial seeds again, and with a larger one the first members would serve all newcomers.
+ */
+export const MAX_NEWCOMER_LINKS = 4;
+export const NEWCOMER_SPARE_LINK_MS = 2000;
 
 /** A member that sends nothing for this long is suspected. An active member sends a keepalive at least every 500 ms. */
 export const SILENT_MS = 1250;
@@ -141,7 +156,7 @@ export const SHORTAGE = {
    */
   holdWindows: 3,
   minHoldWindows: 10,
-  /** The wait for a majority and the interval of pulls grow by at most this factor, because users wait for both. */
+  /** Pulls, dials, gathers and the wait for a majority slow down by at most this factor, because users wait for them. */
   maxWaitFactor: 4,
   /** Members below this protocol level take over after the short lease, so no long lease is granted beside them. */
   level: 3,
@@ -258,6 +273,8 @@ export const DISSOLVE_MS = 10_000;
 export const DISSOLVE_PREPARING_MS = 30_000;
 /** This is the minimum interval between two requests for the same peer's full state. */
 export const PULL_EVERY_MS = 1000;
+/** This many peers are asked for the same view at once. With one, a peer that has just died would delay it. */
+export const MAX_OPEN_PULLS = 2;
 /** This is the minimum interval between two requests for the state of another busy swarm. */
 export const PULL_APART_EVERY_MS = 10_000;
 /**

@@ -122,7 +122,8 @@ export class SwarmMachine {
     const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - pausedMs;
-    if (this.#membership.agreement.view.size > 1) this.#lateness.note(localMs - dueMs, localMs);
+    if (this.#membership.agreement.view.size > 1 || this.#out.links.size > 0)
+      this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
@@ -158,6 +159,11 @@ export class SwarmMachine {
   /** Returns the protocol level of a member of the agreed view. Unlike its record, the view is never missing. */
   levelOf(member: MemberId): number {
     return levelOf(this.#membership.agreement.view.memberOf(member) ?? { incarnation: 0 });
+  }
+
+  /** Returns the factor by which timeouts are stretched, which is 1 while no agent is short of CPU. */
+  pace(): number {
+    return this.#membership.agreement.pace.factor;
   }
 
   /** Returns false while this agent misses the heartbeats of a quorum of its view. */

@@ -2,8 +2,10 @@
 // agents.
 
 import { multiaddr } from "@multiformats/multiaddr";
+import { SHORTAGE } from "../core/limits.ts";
 import { needsRelay } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
+import { hash32 } from "../core/view/rings.ts";
 import { isLoopbackAddress } from "./addresses.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import type { Host } from "./host.ts";
@@ -11,6 +13,7 @@ import { JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
+import { pacedTimeout } from "./paced-timeout.ts";
 import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 
 /**
@@ -45,6 +48,16 @@ const MAX_FOUND = 10_000;
  * otherwise, when many agents join at once, each would give up before its turn.
  */
 const SEED_DIAL_TIMEOUT_MS = 5000;
+/**
+ * Two members that become neighbours would dial each other at once, and one of the two handshakes would be wasted. One
+ * of them therefore waits this long, times the pace. A longer wait would come near the timeout for a silent neighbour.
+ */
+const SECOND_DIAL_MS = 200;
+/**
+ * An agent that has heard of a lineage only from other newcomers waits once or twice this long, times the pace, before it
+ * dials the members. Agents that start together pass through several lineages within seconds.
+ */
+const FIRST_CONTACT_MS = 300;
 
 export interface DialerOptions extends Topology {
   /** True if other networks reach this agent only through a relay. */
@@ -70,6 +83,8 @@ export class Dialer {
   readonly #routes: Routes;
   readonly #options: DialerOptions;
   #wanted = new Map<string, MemberRecord>();
+  /** These wanted members are not dialled yet. */
+  readonly #awaited = new Set<string>();
   readonly #dialling = new Map<string, Promise<void>>();
   /** The seed addresses that led back to this agent. */
   readonly #own = new Set<string>();
@@ -100,6 +115,15 @@ export class Dialer {
   }
 
   hold(members: readonly MemberRecord[]): void {
+    const self = this.#host.peerId.toString();
+    const { isMember } = this.#options;
+    const knowsMember = this.#host.getConnections().some(({ remotePeer }) => isMember(remotePeer.toString()));
+    for (const { id } of members) {
+      if (this.#wanted.has(id) || !isMember(id)) continue;
+      if (isMember(self) && dialsFirst(id, self)) this.#await(id, SECOND_DIAL_MS * this.#pace());
+      else if (!isMember(self) && !knowsMember)
+        this.#await(id, FIRST_CONTACT_MS * Math.min(this.#pace(), SHORTAGE.maxWaitFactor) * (1 + Math.random()));
+    }
     this.#wanted = new Map(members.map((member) => [member.id, member]));
     this.#dialWanted();
   }
@@ -109,9 +133,22 @@ export class Dialer {
     // A link that a member has opened through a relay is replaced by a direct one if this agent can dial it.
     const isLinked = (member: Reachable): boolean =>
       this.#links.has(member.id) && !(isBehindRelay && !needsRelay(member) && this.#links.isRelayed(member.id));
-    for (const member of this.#wanted.values()) if (!isLinked(member)) void this.dial(member);
+    for (const member of this.#wanted.values())
+      if (!isLinked(member) && !this.#awaited.has(member.id)) void this.dial(member);
     if (isBehindRelay && !this.#stopped)
       this.#routes.keepReservations((peer, err) => log.debug({ peer, err }, "relay not reached"));
+  }
+
+  #await(peer: string, waitMs: number): void {
+    this.#awaited.add(peer);
+    setTimeout(() => {
+      this.#awaited.delete(peer);
+      if (this.#wanted.has(peer) && !this.#links.has(peer)) this.#dialWanted();
+    }, waitMs).unref();
+  }
+
+  #pace(): number {
+    return this.#options.pace?.() ?? 1;
   }
 
   /** Dials a member once, or returns the dial in progress. Calls `refused` if every address refused the connection. */
@@ -162,7 +199,8 @@ export class Dialer {
     const now = performance.now();
     const alone = this.#links.count() === 0;
     if (join.length + joinNames.length === 0 || (!alone && now < this.#nextDiscoveryMs)) return;
-    const every = join.length === 0 ? REDISCOVER_NAMES_MS : REDISCOVER_MS;
+    const every =
+      join.length === 0 ? REDISCOVER_NAMES_MS : REDISCOVER_MS * Math.min(this.#pace(), SHORTAGE.maxWaitFactor);
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
@@ -178,7 +216,9 @@ export class Dialer {
       const shared = addresses.filter((one) => this.#isShared(one) && !chosen.includes(one));
       chosen.unshift(...sample(shared, 1));
     }
-    await Promise.all(Array.from({ length: LINKS_PER_ROUND }, () => this.#dialUntilFound(chosen)));
+    // One more link is enough to merge two swarms, and while a large one forms, nearly every seed is still unknown.
+    const length = this.#links.count() < LINKS_PER_ROUND ? LINKS_PER_ROUND : 1;
+    await Promise.all(Array.from({ length }, () => this.#dialUntilFound(chosen)));
     if (this.#stopped || this.#links.count() > 0) return;
     this.#warnings.warnOfHandshakes(true, performance.now());
     this.#warnings.warnOfSilence([...join, ...joinNames].map(hostPortText), failed, performance.now());
@@ -191,8 +231,9 @@ export class Dialer {
 
   async #dialSeed(address: string): Promise<boolean> {
     try {
-      const signal = AbortSignal.timeout(SEED_DIAL_TIMEOUT_MS);
-      const { remotePeer } = await this.#host.dial(multiaddr(address), { signal });
+      const { remotePeer } = await this.#host.dial(multiaddr(address), {
+        signal: pacedTimeout(SEED_DIAL_TIMEOUT_MS, this.#options),
+      });
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
       this.#own.delete(address);
@@ -235,6 +276,11 @@ export class Dialer {
   #isReachableMember(peer: string): boolean {
     return this.#links.count() > 0 && this.#options.isMember(peer);
   }
+}
+
+/** Returns true for exactly one order of two ids, so that every agent is first for about half of its neighbours. */
+function dialsFirst(one: string, other: string): boolean {
+  return one < other === (((hash32(one, 0) ^ hash32(other, 0)) & 1) === 0);
 }
 
 /**

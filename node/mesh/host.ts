@@ -27,8 +27,11 @@ export const TOPIC = "loadswarm/1/runs";
  */
 const UNBOUNDED_INBOUND = 1e9;
 const MAX_PENDING_INBOUND = 1024;
-/** The timeout for an inbound handshake, which normally takes 10 ms but can take a second on a busy machine. */
-const HANDSHAKE_TIMEOUT_MS = 5000;
+/**
+ * The timeout for each step of setting up a link. That normally takes 10 ms, but many seconds when a whole swarm starts
+ * on too few cores, and a handshake that is given up has to be paid for again. The dialer has shorter timeouts of its own.
+ */
+export const HANDSHAKE_TIMEOUT_MS = 20_000;
 /**
  * The maximum number of connections per peer: one for the link, and briefly one for its replacement. A lower limit
  * would refuse a peer whose old connection died unnoticed; a higher one would let one peer use up the connection slots.
@@ -79,6 +82,8 @@ export interface HostOptions {
    * The interval between checks for disconnected peers. A peer that is absent at two consecutive checks is forgotten.
    */
   readonly forgetMs?: number;
+  /** If this is false, the caller chooses which peers to identify (topic-peers.ts). */
+  readonly identifiesAll?: boolean;
 }
 
 /**
@@ -94,6 +99,7 @@ export async function createHost(
     mayConnect = async () => true,
     hasRoom = () => true,
     forgetMs = FORGET_MS,
+    identifiesAll = true,
   }: HostOptions = {},
 ): Promise<Host> {
   const isTooMany = (peer: PeerId) => node.getConnections(peer).length >= MAX_CONNECTIONS_PER_PEER;
@@ -122,7 +128,7 @@ export async function createHost(
       maxConnections: MAX_CONNECTIONS,
       inboundUpgradeTimeout: HANDSHAKE_TIMEOUT_MS,
       dialTimeout: DIAL_TIMEOUT_MS,
-      addressDialTimeout: DIAL_TIMEOUT_MS,
+      addressDialTimeout: HANDSHAKE_TIMEOUT_MS,
       // The dialer (dialer.ts) redials forever, whereas libp2p would give up after five attempts.
       reconnectRetries: 0,
     },
@@ -132,7 +138,7 @@ export async function createHost(
     services: {
       // With these, circuits.ts can add a transport later.
       parts: (components: unknown) => ({ components }),
-      identify: identify(),
+      identify: identify({ runOnConnectionOpen: identifiesAll, timeout: HANDSHAKE_TIMEOUT_MS }),
       pubsub: gossipsub({
         allowPublishToZeroTopicPeers: true,
         ignoreDuplicatePublishError: true,

@@ -5,7 +5,7 @@ import type { Connection, Stream } from "@libp2p/interface";
 import { type LengthPrefixedStream, lpStream } from "@libp2p/utils";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MalformedStream, readFrames } from "./frame-reader.ts";
-import type { Host } from "./host.ts";
+import { HANDSHAKE_TIMEOUT_MS, type Host } from "./host.ts";
 import { batchWindowUpdates } from "./window-updates.ts";
 
 /** The libp2p protocol id of frame streams. Its version is the version of the wire format. */
@@ -17,7 +17,6 @@ const PROTOCOL = "/loadswarm/frames/1";
 const MAX_QUEUED_BYTES = 4 * MAX_FRAME_BYTES;
 /** The length prefix of a frame up to this size has at most two bytes. */
 const MAX_DIRECT_BYTES = 2 ** 14 - 1;
-const OPEN_TIMEOUT_MS = 5000;
 /** How long a stopping agent waits for its last frames to be read. A hung peer must not block the shutdown. */
 const FLUSH_TIMEOUT_MS = 2000;
 /**
@@ -228,7 +227,7 @@ export class Links {
   async #establish(peer: string, connection: Connection): Promise<void> {
     if (this.#links.get(peer)?.connection === connection) return;
     try {
-      const signal = AbortSignal.timeout(OPEN_TIMEOUT_MS);
+      const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS);
       const stream = await connection.newStream(PROTOCOL, { signal });
       // The connection may have closed while the stream was negotiated, and no further close event would follow.
       if (connection.status !== "open") return;

@@ -27,6 +27,7 @@ import type { Network, NetworkCounters, NetworkEvents, Reachable } from "./netwo
 import { OldPeers } from "./old-peers.ts";
 import { PeerLimits } from "./peer-limits.ts";
 import type { StreamEvents } from "./streams.ts";
+import { keepTopicPeers } from "./topic-peers.ts";
 import { listenToTopic, peersOfTopic } from "./topic.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -125,6 +126,7 @@ export class Mesh implements Network {
         options.swarmKey,
         {
           privateKey: key,
+          identifiesAll: false,
           isRefused: (peer) => limits.isRefused(peer, performance.now()),
           mayConnect: (from) => admitAfter(admission.connects(from, performance.now())),
           hasRoom: (peer) => mesh.#hasRoom(peer),
@@ -155,6 +157,7 @@ export class Mesh implements Network {
     });
     if (publicAddressOf(this) !== undefined) await new Circuits(this.#host).serve();
     await this.#links.start();
+    keepTopicPeers(this.#host);
     const { join, joinNames, log } = this.#options;
     this.#dialer = new Dialer(this.#host, this.#links, {
       join,
@@ -167,6 +170,7 @@ export class Mesh implements Network {
       needsRelay: needsRelay(this),
       zoneOf: (member) => events.zoneOf?.(member),
       relays: () => events.relays?.() ?? [],
+      pace: () => events.pace?.() ?? 1,
       refused: (peer) => events.refused(peer),
     });
     this.#dialer.start();

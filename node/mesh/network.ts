@@ -104,6 +104,8 @@ export interface NetworkEvents {
   zoneOf?(member: MemberId): string | undefined;
   /** Returns the members through which those that only dial out are reached. */
   relays?(): readonly Reachable[];
+  /** Returns the factor by which timeouts are stretched while agents are short of CPU. */
+  pace?(): number;
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
   /** Called when a dial was refused, which means that the member's process is gone. */

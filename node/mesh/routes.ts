@@ -7,6 +7,7 @@ import { CIRCUIT, needsRelay, publicAddressOf } from "../core/membership/relays.
 import { Circuits } from "./circuits.ts";
 import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
 import type { NetworkEvents, Reachable } from "./network.ts";
+import { pacedTimeout } from "./paced-timeout.ts";
 
 /** The timeout for dialling one address of a member. */
 const DIAL_TIMEOUT_MS = 3000;
@@ -16,7 +17,7 @@ const DISTANT_TIMEOUT_MS = 5000;
 /** No relay has a connection to the member. It is gone, or it has only just started. */
 export class NotAtRelaysError extends Error {}
 
-export type Topology = Pick<NetworkEvents, "zoneOf" | "relays">;
+export type Topology = Pick<NetworkEvents, "zoneOf" | "relays" | "pace">;
 
 export class Routes {
   readonly #host: Host;
@@ -92,6 +93,6 @@ export class Routes {
   async #dial({ id }: Reachable, addresses: readonly string[], timeoutMs: number): Promise<Connection> {
     const suffix = `/p2p/${peerIdFromString(id).toString()}`;
     const targets = addresses.map((address) => multiaddr(address.endsWith(suffix) ? address : address + suffix));
-    return this.#host.dial(targets, { signal: AbortSignal.timeout(timeoutMs) });
+    return this.#host.dial(targets, { signal: pacedTimeout(timeoutMs, this.#topology) });
   }
 }

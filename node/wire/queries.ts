@@ -29,6 +29,8 @@ export function queryFromWire(wire: Loose): Query {
   query.scope = scopeFromWire(scope);
   query.fromPoint = count(wire, "fromPoint");
   query.sinceMs = number(wire, "sinceMs", 0, MAX_TIME_MS);
+  const fromSecond = count(wire, "fromSecond");
+  if (fromSecond > 0) query.fromSecond = fromSecond;
   return query;
 }
 

@@ -105,12 +105,13 @@ export function adoptionFromWire(wire: Loose): Adoption {
   return { view: count(wire, "view"), members, byWindow: count(wire, "byWindow") };
 }
 
-export function ballotToWire({ view, ballot, change, votes, locks }: Ballot, base: number): Loose {
+export function ballotToWire({ view, ballot, change, changeDigest, votes, locks }: Ballot, base: number): Loose {
   const voted = bitsetToWire(votes);
   return {
     view,
     ballot: distance(ballot, base),
     change: changeToWire(change, base),
+    changeDigest,
     votes: voted.bits,
     votesGaps: voted.gaps,
     ...locksToWire(locks),
@@ -118,10 +119,12 @@ export function ballotToWire({ view, ballot, change, votes, locks }: Ballot, bas
 }
 
 export function ballotFromWire(wire: Loose, base: number): Ballot {
+  const changeDigest = count(wire, "changeDigest");
   return {
     view: count(wire, "view"),
     ballot: windowFrom(wire, "ballot", base),
     change: changeFromWire(required(wire, "change"), base),
+    ...(changeDigest > 0 && { changeDigest }),
     votes: bitsetFromWire(wire, "votes", "votesGaps"),
     locks: bitsetFromWire(wire, "locks", "locksGaps"),
   };

@@ -149,6 +149,10 @@ export class Shell implements NetworkEvents {
     return relaysAmong(this.machine.members);
   }
 
+  pace(): number {
+    return this.machine.pace();
+  }
+
   linkUp(peer: string): void {
     this.input({ kind: "linkUp", peer });
   }

@@ -455,7 +455,7 @@ export class Agreement {
     for (;;) {
       const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#requests);
       const excluded = this.#suspicions.excluded();
-      const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs);
+      const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs, this.pace.factor);
       this.#ballots.pace = this.pace.factor;
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
       // An older agent is admitted only after all long leases have ended.

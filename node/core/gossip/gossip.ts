@@ -7,6 +7,9 @@ import {
   FLUSH_LATE_FACTOR,
   FLUSH_MS,
   FLUSH_SOON_MS,
+  MAX_NEWCOMER_LINKS,
+  MAX_OPEN_PULLS,
+  NEWCOMER_SPARE_LINK_MS,
   PULL_APART_EVERY_MS,
   PULL_EVERY_MS,
   QUIET_FLUSH_MS,
@@ -123,6 +126,7 @@ export class Gossip {
    */
   received(peer: Peer, frame: Frame, localMs: number): boolean {
     peer.heardMs = localMs;
+    if (frame.hello === true) peer.owesState = false;
     if (frame.goodbye === true) peer.isLeaving = true;
     if (frame.query !== undefined || frame.queryResponse !== undefined || frame.reports !== undefined)
       peer.usedMs = localMs;
@@ -177,8 +181,8 @@ export class Gossip {
     if (!this.#isSameLineage(peerStatus)) {
       const activity = this.#deps.activity();
       if (this.#membership.yieldsTo(peerStatus, activity)) {
-        if (this.#pull(peer, localMs, Math.min(PULL_APART_EVERY_MS, PULL_EVERY_MS * 2 ** peer.failedPulls)))
-          peer.failedPulls++;
+        const everyMs = Math.min(PULL_APART_EVERY_MS, PULL_EVERY_MS * 2 ** peer.failedPulls);
+        if (!this.#awaitsState(peerStatus, localMs) && this.#pull(peer, localMs, everyMs)) peer.failedPulls++;
       } else if (activity === 2 && peerStatus.rank === 2) this.#pullApart(peer, peerStatus, localMs);
       if (activity === 2) this.#suspectSwitchedMember(peer.id, this.#time.swarmMs(localMs));
       return;
@@ -188,7 +192,7 @@ export class Gossip {
     if (echo !== null) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), echo });
     const ownView = this.#membership.agreement.view.number;
     const runs = this.#deps.runsDigest();
-    if (peerStatus.view > ownView) return void this.#pull(peer, localMs);
+    if (peerStatus.view > ownView) return this.#pullView(peer, peerStatus, localMs);
     const isSame =
       peerStatus.view < ownView || (peerStatus.digest === this.#digest() && (peerStatus.runs ?? runs) === runs);
     if (isSame) peer.differsMs = Number.POSITIVE_INFINITY;
@@ -200,6 +204,22 @@ export class Gossip {
       this.#comparedMs = localMs;
       this.#pull(peer, localMs);
     }
+  }
+
+  /** A non-member's view is accepted only while no member is linked, so it is not requested before that. */
+  #pullView(peer: Peer, peerStatus: PeerStatus, localMs: number): void {
+    const isUseful = this.#isMember(peer.id) || !this.#peers.keys().some((id) => this.#isMember(id));
+    if (isUseful && !this.#awaitsState(peerStatus, localMs)) this.#pull(peer, localMs);
+  }
+
+  /** Returns whether enough peers with this view have been asked for their state, and may still respond. */
+  #awaitsState({ lineage, view }: PeerStatus, localMs: number): boolean {
+    const isAwaited = ({ owesState, pulledMs, peerStatus }: Peer): boolean =>
+      owesState &&
+      localMs < pulledMs + this.#pullEveryMs() &&
+      peerStatus?.lineage === lineage &&
+      peerStatus.view >= view;
+    return [...this.#peers.values()].filter(isAwaited).length >= MAX_OPEN_PULLS;
   }
 
   /**
@@ -303,6 +323,10 @@ export class Gossip {
     if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.#flush(localMs);
   }
 
+  #isMember(id: MemberId): boolean {
+    return this.#membership.agreement.view.positionOf(id) >= 0;
+  }
+
   #pace(): number {
     return this.#membership.agreement.pace.factor;
   }
@@ -321,11 +345,13 @@ export class Gossip {
   }
 
   #hasUpdates(): boolean {
+    if (this.#membership.isNewcomer()) return this.#membership.hasOwnUpdate();
     return this.#membership.agreement.hasUpdates() || this.#membership.hasUpdates();
   }
 
   /** Returns whether there is anything to send besides routine heartbeats, which no peer is waiting for. */
   #isUrgent(nowMs: number): boolean {
+    if (this.#membership.isNewcomer()) return this.#membership.hasOwnUpdate();
     return this.#membership.hasUpdates() || this.#membership.agreement.hasUrgentUpdates(nowMs);
   }
 
@@ -338,21 +364,41 @@ export class Gossip {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * this.#lateMs);
     this.#lateMs = 0;
-    const members = this.#membership.takeUpdates();
-    if (members.length > 0) this.#memberUpdateMs = localMs;
     const peerStatus = this.peerStatus(localMs);
-    const updates = this.#membership.agreement.takeUpdates();
-    const frame: Frame = members.length === 0 ? { peerStatus, ...updates } : { peerStatus, ...updates, members };
+    const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
+    const statusOnly: Frame = { peerStatus };
+    // A non-member has no vote, and learns the outcome from the commit. It may also be too old to read a digest.
+    const { ballots, ...withoutBallots } = frame;
+    const forNonMembers = ballots === undefined ? frame : withoutBallots;
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
       // This peer has just become a substitute neighbour over an existing link, so it has missed earlier updates.
       if (!isSpare && peer.leftOutIn === peerStatus.view && this.#membership.neighbours.includes(peer.id))
         this.#sendUndecided(peer, localMs);
+      // Without this status, the peer would take this agent for one that lags, and go on sending it every update.
+      if (isSpare && echo === null && peer.leftOutIn !== peerStatus.view) this.#out.send(peer.id, statusOnly);
       peer.leftOutIn = isSpare ? peerStatus.view : 0;
-      if (echo !== null) this.#out.send(peer.id, isSpare ? { peerStatus, echo } : { ...frame, echo });
-      else if (!isSpare) this.#out.send(peer.id, frame);
+      const updates = this.#isMember(peer.id) ? frame : forNonMembers;
+      const sent = isSpare || this.#isElsewhere(peer, localMs) ? statusOnly : updates;
+      if (echo !== null) this.#out.send(peer.id, { ...sent, echo });
+      else if (!isSpare) this.#out.send(peer.id, sent);
     }
+  }
+
+  /** Returns what has changed since the last flush. A newcomer relays nothing, because its peers would discard it. */
+  #takeUpdates(localMs: number): Frame {
+    const hasOwnUpdate = this.#membership.hasOwnUpdate();
+    const members = this.#membership.takeUpdates();
+    const updates = this.#membership.agreement.takeUpdates();
+    if (members.length > 0) this.#memberUpdateMs = localMs;
+    if (this.#membership.isNewcomer()) return hasOwnUpdate ? { members: [this.#membership.own()] } : {};
+    return members.length === 0 ? updates : { ...updates, members };
+  }
+
+  /** Returns whether a peer is in another lineage and is not about to follow this agent, so that it ignores updates. */
+  #isElsewhere({ peerStatus, stateSentMs }: Peer, localMs: number): boolean {
+    return peerStatus !== null && !this.#isSameLineage(peerStatus) && localMs >= stateSentMs + this.#pullEveryMs();
   }
 
   /**
@@ -360,6 +406,7 @@ export class Gossip {
    * only once.
    */
   #sendUndecided(peer: Peer, localMs: number): void {
+    if (this.#membership.isNewcomer()) return;
     const undecided = this.#membership.agreement.undecided(this.#time.swarmMs(localMs));
     if (Object.keys(undecided).length > 0)
       this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...undecided });
@@ -377,12 +424,14 @@ export class Gossip {
 
   #closeUnusedLinks(localMs: number): void {
     this.#linksCheckedMs = localMs;
+    const surplus = this.#surplusOfNewcomer();
+    const spareMs = surplus.length > 0 ? NEWCOMER_SPARE_LINK_MS : SPARE_LINK_MS * this.#pace();
     for (const peer of this.#peers.values()) {
-      if (!this.#isSpare(peer)) {
+      if (!this.#isSpare(peer) && !surplus.includes(peer)) {
         peer.usedMs = localMs;
         // A link that has been silent this long is dead, and it must be closed before the peer can be dialled again.
         if (localMs >= peer.heardMs + ZOMBIE_LINK_MS * this.#pace()) this.#unlink(peer);
-      } else if (localMs >= peer.usedMs + SPARE_LINK_MS * this.#pace()) {
+      } else if (localMs >= peer.usedMs + spareMs) {
         const isAlive = localMs < peer.heardMs + SPARE_LINK_MS * this.#pace();
         if (isAlive && isLinkToRelay(this.#membership.members, this.#membership.own().id, peer.id)) {
           peer.usedMs = localMs;
@@ -392,6 +441,18 @@ export class Gossip {
         this.#unlink(peer);
       }
     }
+  }
+
+  /** Returns the oldest of the links that a newcomer has gathered on its way through other lineages and views. */
+  #surplusOfNewcomer(): Peer[] {
+    if (this.#peers.size <= MAX_NEWCOMER_LINKS || !this.#membership.isNewcomer()) return [];
+    const { neighbours, agreement } = this.#membership;
+    const inView = [...this.#peers.values()].filter(
+      ({ peerStatus }) =>
+        peerStatus !== null && this.#isSameLineage(peerStatus) && peerStatus.view === agreement.view.number,
+    );
+    const others = inView.filter(({ id }) => !neighbours.includes(id));
+    return others.length === inView.length ? [] : others.slice(0, this.#peers.size - MAX_NEWCOMER_LINKS);
   }
 
   #unlink(peer: Peer): void {
@@ -405,6 +466,7 @@ export class Gossip {
   #pull(peer: Peer, localMs: number, everyMs = this.#pullEveryMs()): boolean {
     if (localMs < peer.pulledMs + everyMs) return false;
     peer.pulledMs = localMs;
+    peer.owesState = true;
     this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), pull: true });
     return true;
   }

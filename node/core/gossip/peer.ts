@@ -14,6 +14,8 @@ export interface Peer {
   peerStatus: PeerStatus | null;
   heardMs: number;
   pulledMs: number;
+  /** The peer has not yet responded to the last pull. */
+  owesState: boolean;
   /** This counts pulls from the peer that did not lead this agent to follow its lineage, which may lack a majority. */
   failedPulls: number;
   /** The full state was last sent to the peer at this time. */
@@ -39,6 +41,7 @@ export function newPeer(id: MemberId, clock: Neighbour, localMs: number): Peer {
     peerStatus: null,
     heardMs: localMs,
     pulledMs: LONG_AGO,
+    owesState: false,
     failedPulls: 0,
     stateSentMs: LONG_AGO,
     differsMs: Number.POSITIVE_INFINITY,

@@ -72,6 +72,11 @@ export class Membership {
     return this.members.get(this.#self)!;
   }
 
+  /** Returns true if no remembered view lists this agent, so that its peers accept nothing from it but its record. */
+  isNewcomer(): boolean {
+    return !this.#agreement.chain.remembers(this.#self);
+  }
+
   // --- Member records ---
 
   /**
@@ -119,6 +124,10 @@ export class Membership {
 
   hasUpdates(): boolean {
     return this.#updates.size > 0;
+  }
+
+  hasOwnUpdate(): boolean {
+    return this.#updates.has(this.#self);
   }
 
   /** Returns and clears the records that are waiting to be gossiped, except those that were evicted in the meantime. */

@@ -1,9 +1,10 @@
 // Chooses the members that this agent keeps links to: its ring neighbours in the newest view, and substitutes for the
 // unreachable ones.
 
+import { MIN_CONTACTS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
-import { neighbours } from "../view/rings.ts";
+import { firstInHashOrder, neighbours } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
 import type { Members } from "./members.ts";
 
@@ -52,10 +53,7 @@ export class Neighbours {
     if (this.#isStale) this.choose(view);
   }
 
-  /**
-   * Chooses the neighbours for a view. An agent that is not in the view uses the ring positions that it would have as a
-   * member.
-   */
+  /** Chooses the neighbours for a view. */
   choose(view: AgreedView): void {
     for (const id of this.#unreachable) if (view.positionOf(id) < 0) this.#unreachable.delete(id);
     const wanted = this.#inRings(view);
@@ -67,12 +65,28 @@ export class Neighbours {
     this.#out.push({ kind: "neighbours", members: records });
   }
 
+  /**
+   * Returns the members that will be this agent's neighbours once it is admitted together with the others that wait.
+   * If those were left out of the rings, hundreds of newcomers would all link to the same few members.
+   */
+  #contacts(view: AgreedView): MemberId[] {
+    const isMember = (id: MemberId): boolean => view.positionOf(id) >= 0;
+    const waiting = this.#members.all().filter(({ id, state }) => state === "alive" && !isMember(id));
+    const future = neighbours(this.#self, [...view.ids, ...waiting.map(({ id }) => id), this.#self]).filter(isMember);
+    if (future.length >= MIN_CONTACTS) return future;
+    // The oldest link of every newcomer leads to the same founder.
+    const linked = [...this.#out.links].filter(isMember).reverse();
+    const preferred = new Set([...future, ...linked, ...firstInHashOrder(this.#self, view.ids, MIN_CONTACTS)]);
+    return [...preferred].slice(0, MIN_CONTACTS);
+  }
+
   #inRings(view: AgreedView): MemberId[] {
     const position = view.positionOf(this.#self);
     const among = (ids: readonly MemberId[]) =>
       neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Unreachable neighbours are still dialled, because a firewall may be blocking all of them.
-    const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
+    const agreed =
+      position < 0 ? this.#contacts(view) : view.neighboursOf(position).map((one) => view.members[one]!.id);
     const isUnreachable = (id: MemberId) => this.#unreachable.has(id);
     if (agreed.some(isUnreachable))
       return [...new Set([...agreed, ...among(view.ids.filter((id) => !isUnreachable(id)))])];

@@ -59,7 +59,7 @@ export interface Gather extends Retries {
   readonly wanted: Bitset;
   readonly askedAtMs: number;
   readonly deadlineMs: number;
-  /** Every timeout is longer by this much, because large results travel in paced slices. */
+  /** Every timeout is longer by this much, because large results travel in slices or members are short of CPU. */
   readonly extraMs: number;
   /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
   retryFromMs: number;
@@ -73,7 +73,7 @@ export interface Gather extends Retries {
 
 /** The membership state that is needed to gather results. */
 export interface Deps {
-  readonly agreement: Pick<Agreement, "lineage" | "view" | "chain" | "isExcluded">;
+  readonly agreement: Pick<Agreement, "lineage" | "view" | "chain" | "isExcluded"> & Partial<Pick<Agreement, "pace">>;
   readonly members: Members;
   readonly neighbours: readonly MemberId[];
 }

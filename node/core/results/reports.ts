@@ -111,7 +111,7 @@ export class Reports {
    * Returns a member's totals, its series from `fromPoint` on, and whether an earlier point has changed since
    * `sinceMs`. Returns null if no report of the member is stored.
    */
-  own(run: RunId, member: MemberId, fromPoint: number, sinceMs: number): OwnReport | null {
+  own(run: RunId, member: MemberId, fromPoint: number, sinceMs: number, fromSecond = 0): OwnReport | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined) return null;
     const points: Point[] = [];
@@ -122,8 +122,11 @@ export class Reports {
     }
     points.sort((a, b) => a.index - b.index);
     const { totals: all, done, atMs } = held.latest;
-    const { recent: _recent, ...bare } = all;
-    const totals = fromPoint === NO_SERIES ? bare : all;
+    const { recent = [], ...bare } = all;
+    const totals =
+      fromPoint === NO_SERIES
+        ? bare
+        : { ...bare, ...nonEmpty({ recent: recent.filter(({ index }) => index >= fromSecond) }) };
     return { totals, points, isStale, isDone: done, atMs };
   }
 

@@ -1,10 +1,16 @@
 // The entry point for run results. It stores each agent's reports, replicates them to neighbours in case of a crash,
 // and gathers them on request.
 
-import type { Snapshot } from "../../metrics/results.ts";
+import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Frame } from "../frame.ts";
-import { ASSUMED_STEP_BYTES, MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS } from "../limits.ts";
+import {
+  ASSUMED_STEP_BYTES,
+  MAX_TRANSFER_TIMEOUT_MS,
+  QUERY_TIMEOUT_MS,
+  SHORTAGE,
+  TIMEOUT_TRANSFERS,
+} from "../limits.ts";
 import { Members } from "../membership/members.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
@@ -140,11 +146,14 @@ export class Results {
     const id = run.spec.id;
     const inProgress = this.#coordinator.inProgress(id, withSeries);
     if (inProgress !== undefined) return inProgress;
-    const { view } = this.#membership.agreement;
+    const { view, pace } = this.#membership.agreement;
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    const gather = this.#coordinator.open({ run: id, have, ...series }, withSeries, this.#extraMs(run, nowMs), nowMs);
+    // A retry dials dozens of members, which would only add to the work of those that are short of CPU.
+    const slowerMs = (Math.min(pace?.factor ?? 1, SHORTAGE.maxWaitFactor) - 1) * QUERY_TIMEOUT_MS;
+    const extraMs = Math.max(slowerMs, this.#extraMs(run, nowMs));
+    const gather = this.#coordinator.open({ run: id, have, ...series }, withSeries, extraMs, nowMs);
     gather.control = run.control;
     return gather;
   }
@@ -201,16 +210,17 @@ export class Results {
     const reported = idsOf(collected.reported);
     const all = withSeries
       ? this.#series.complete(run, params.fromPoint, collected, reported, askedAtMs)
-      : collected.intervals;
+      : { intervals: collected.intervals, recent: [] };
     if (all === null) {
-      this.#coordinator.again(gather, { ...params, fromPoint: 0, sinceMs: 0 }, nowMs);
+      this.#coordinator.again(gather, { ...params, fromPoint: 0, sinceMs: 0, fromSecond: 0 }, nowMs);
       return null;
     }
     // A series that lacks some members would not match the next response, and all members would be queried twice.
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
-    const { totals, atMs } = collected;
+    const { atMs } = collected;
+    const totals = { ...collected.totals, ...nonEmpty({ recent: all.recent }) };
     if (reported.size > 0) this.#gathered.set(run.spec.id, { sizeBytes: listBytes(totals.series ?? []), atMs: nowMs });
-    const others = { totals, intervals: all, reported, done: idsOf(collected.done), atMs };
+    const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs };
     const single = this.#reports.of(run.spec.id).filter(({ member }) => !reported.has(member));
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
   }

@@ -1,8 +1,9 @@
 // Caches the settled part of a run's time series on the querying agent, so that later gathers fetch only new intervals.
 
 import { packedPoint } from "../../metrics/packed-sketch.ts";
-import { type Interval, intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
+import { type Interval, intervalMs, LAST_INTERVAL, RECENT_SECONDS } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
+import type { Part } from "../frame.ts";
 import { SETTLED_MS } from "../limits.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 
@@ -17,9 +18,12 @@ interface Kept {
   /** The sorted, comma-separated ids of the members whose results are in the cached intervals. */
   readonly members: string;
   readonly intervals: readonly Interval[];
+  /** The recent seconds of a long run are cached before this one. They would be most of each response. */
+  readonly fromSecond: number;
+  readonly recent: readonly Interval[];
 }
 
-const NOTHING: Kept = { fromPoint: 0, sinceMs: 0, members: "", intervals: [] };
+const NOTHING: Kept = { fromPoint: 0, sinceMs: 0, members: "", intervals: [], fromSecond: 0, recent: [] };
 
 /**
  * The cache of settled intervals. A sum cannot be corrected, so the whole series is gathered again if a cached interval
@@ -28,9 +32,9 @@ const NOTHING: Kept = { fromPoint: 0, sinceMs: 0, members: "", intervals: [] };
 export class Series {
   readonly #kept = new Map<RunId, Kept>();
 
-  wanted(run: RunId): { readonly fromPoint: number; readonly sinceMs: number } {
-    const { fromPoint, sinceMs } = this.#kept.get(run) ?? NOTHING;
-    return { fromPoint, sinceMs };
+  wanted(run: RunId): Pick<Kept, "fromPoint" | "sinceMs" | "fromSecond"> {
+    const { fromPoint, sinceMs, fromSecond } = this.#kept.get(run) ?? NOTHING;
+    return { fromPoint, sinceMs, fromSecond };
   }
 
   /**
@@ -40,10 +44,10 @@ export class Series {
   complete(
     run: RunRecord,
     fromPoint: number,
-    response: { readonly intervals: readonly Interval[]; readonly isStale: boolean },
+    response: Pick<Part, "intervals" | "isStale" | "totals">,
     reported: ReadonlySet<MemberId>,
     askedAtMs: number,
-  ): readonly Interval[] | null {
+  ): Pick<Kept, "intervals" | "recent"> | null {
     const { id, plan } = run.spec;
     const kept = this.#kept.get(id) ?? NOTHING;
     const members = [...reported].sort().join();
@@ -53,16 +57,21 @@ export class Series {
       return null;
     }
     const intervals = fromPoint > 0 ? [...kept.intervals, ...response.intervals] : response.intervals;
+    const cached = fromPoint > 0 ? kept : NOTHING;
+    const fresh = (response.totals.recent ?? []).filter(({ index }) => index >= cached.fromSecond);
+    const recent = [...cached.recent, ...fresh].slice(-RECENT_SECONDS);
     const startAtMs = run.control.startAtMs ?? askedAtMs;
     const settled = Math.min(
       LAST_INTERVAL,
       Math.floor((askedAtMs - startAtMs - SETTLED_MS) / intervalMs(durationMs(plan))),
     );
-    if (settled <= 0) return intervals;
+    if (settled <= 0) return { intervals, recent };
     const sinceMs = askedAtMs - REPORTED_WITHIN_MS;
     const before = intervals.filter(({ index }) => index < settled).map(packedPoint);
-    this.#kept.set(id, { fromPoint: settled, sinceMs, members, intervals: before });
-    return intervals;
+    const fromSecond = Math.max(0, (recent.at(-1)?.index ?? 0) - SETTLED_MS / 1000);
+    const seconds = recent.filter(({ index }) => index < fromSecond).map(packedPoint);
+    this.#kept.set(id, { fromPoint: settled, sinceMs, members, intervals: before, fromSecond, recent: seconds });
+    return { intervals, recent };
   }
 
   forget(run: RunId): void {

@@ -2,8 +2,23 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PULL_EVERY_MS, QUIET_FLUSH_MS, IDLE_HEARTBEAT_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
+import {
+  MAX_OPEN_PULLS,
+  PULL_EVERY_MS,
+  QUIET_FLUSH_MS,
+  IDLE_HEARTBEAT_WINDOWS,
+  WINDOW_MS,
+} from "../../../node/core/limits.ts";
 import { GossipFixture, pulls } from "./single-agent.ts";
+
+it("a newer view is pulled from few peers at once, and from others if those do not respond", () => {
+  const a = new GossipFixture("bcdef").link(..."bcdef");
+  for (const peers of ["bcdef", "def"]) {
+    for (const from of peers) a.hear(from, { peerStatus: a.peerStatus({ view: 9 }) });
+    assert.equal(pulls(a.sent()), MAX_OPEN_PULLS);
+    a.nowMs += PULL_EVERY_MS;
+  }
+});
 
 describe("neighbours with differing digests", () => {
   for (const [when, everyMs] of [

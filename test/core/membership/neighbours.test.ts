@@ -124,3 +124,16 @@ describe("links", () => {
     assert.deepEqual(a.held(view), [...AGREED].sort());
   });
 });
+
+it("a newcomer links to its future neighbours, which are few of the members if hundreds wait with it", () => {
+  const contacts = (waiting: number) => {
+    const members = new Members();
+    for (const id of [...IDS, ...Array.from({ length: waiting }, (_, i) => `waiting-${i}`)]) members.merge(member(id));
+    const chosen = new Neighbours("new", members, new Outbox());
+    chosen.choose(VIEW);
+    return chosen.ids;
+  };
+  assert.deepEqual(contacts(0), neighbours("new", [...IDS, "new"]));
+  assert.equal(contacts(900).length, 2);
+  assert.ok(contacts(900).every((id) => IDS.includes(id)));
+});

@@ -6,7 +6,9 @@ import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
 import {
   ACTIVATION_WINDOWS,
   BALLOTS_KEPT,
+  CHANGE_DIGEST_LEVEL,
   LOCKED_WINDOWS,
+  MAX_SMALL_CHANGE,
   MAX_TIMEOUT_WINDOWS,
   TIMEOUT_WINDOWS,
 } from "../../limits.ts";
@@ -21,7 +23,8 @@ import {
   isEmpty,
   EMPTY_BITSET,
 } from "../../view/bitset.ts";
-import { levelOf } from "../../view/levels.ts";
+import { levelOf, olderIn } from "../../view/levels.ts";
+import { hash32 } from "../../view/rings.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
 
 /**
@@ -31,15 +34,24 @@ export function boundFrom(ballot: number): number {
   return ballot + LOCKED_WINDOWS;
 }
 
+/** Returns 52 bits that tell the few proposals of one ballot apart. The result is never 0. */
+function digestOf(key: string): number {
+  return 1 + hash32(key, 1) * 2 ** 20 + (hash32(key, 2) >>> 12);
+}
+
 interface Proposal {
   readonly ballot: number;
   readonly change: ViewChange;
   readonly key: string;
+  /** This is 0 for a change that is always sent in full. */
+  readonly digest: number;
   readonly votes: Uint32Array;
   readonly locks: Uint32Array;
   /** True if any member is known to have locked this proposal. */
   isLocked: boolean;
   isUnsent: boolean;
+  /** True once this agent has gossiped the change. Later neighbours get it with their link. */
+  wasSent: boolean;
 }
 
 /**
@@ -79,10 +91,11 @@ export class Ballots {
 
   /** Merges the votes and locks of a received ballot. Returns true if any of them were new. */
   merge(ballot: Ballot, window: number): boolean {
-    const { change, votes, locks } = ballot;
+    const { change, changeDigest, votes, locks } = ballot;
     if (ballot.ballot > window + 1 || change.fromWindow > ballot.ballot + ACTIVATION_WINDOWS) return false;
     if (!fits(votes, this.#view.size) || !fits(locks, this.#view.size)) return false;
-    const proposal = this.#proposal(ballot.ballot, change, !isEmpty(locks));
+    const proposal =
+      changeDigest === undefined ? this.#proposal(ballot.ballot, change, !isEmpty(locks)) : this.#withDigest(ballot);
     if (proposal === null) return false;
     const newVotes = insertAll(proposal.votes, votes);
     const newLocks = insertAll(proposal.locks, locks);
@@ -181,8 +194,14 @@ export class Ballots {
     const updates = this.#updates;
     if (updates.length === 0) return [];
     this.#updates = [];
-    for (const proposal of updates) proposal.isUnsent = false;
-    return updates.map((proposal) => this.#toMessage(proposal));
+    return updates.map((proposal) => {
+      const { change, digest, wasSent } = proposal;
+      proposal.isUnsent = false;
+      proposal.wasSent = true;
+      const message = this.#toMessage(proposal);
+      if (digest === 0 || !wasSent) return message;
+      return { ...message, change: { ...change, removed: [], added: [], reweighed: [] }, changeDigest: digest };
+    });
   }
 
   all(): Ballot[] {
@@ -232,6 +251,12 @@ export class Ballots {
     return highest;
   }
 
+  /** A message about a change that this agent has dropped is as good as lost, and the next ballot repeats the change. */
+  #withDigest({ ballot, changeDigest }: Ballot): Proposal | null {
+    for (const one of this.#proposals) if (one.ballot === ballot && one.digest === changeDigest) return one;
+    return null;
+  }
+
   #proposal(ballot: number, change: ViewChange, isLocked = false): Proposal | null {
     const key = keyOf(change);
     const known = this.#byKey.get(key)?.get(ballot);
@@ -254,7 +279,9 @@ export class Ballots {
     }
     const { size } = this.#view;
     const sets = { votes: emptyBitset(size), locks: emptyBitset(size) };
-    const proposal = { ballot, change, key, ...sets, isLocked: false, isUnsent: false };
+    const isLarge = change.added.length > MAX_SMALL_CHANGE && isEmpty(olderIn(this.#view, CHANGE_DIGEST_LEVEL));
+    const digest = isLarge ? digestOf(key) : 0;
+    const proposal = { ballot, change, key, digest, ...sets, isLocked: false, isUnsent: false, wasSent: false };
     this.#proposals.add(proposal);
     const same = this.#byKey.get(key);
     if (same === undefined) this.#byKey.set(key, new Map([[ballot, proposal]]));

@@ -1,7 +1,7 @@
 // The proposer decides which view change this agent wants and when it may open a ballot for it.
 
 import type { Bitset, ViewChange } from "../../frame.ts";
-import { OPENING_ROUNDS, windowOf } from "../../limits.ts";
+import { MAX_SMALL_CHANGE, OPENING_ROUNDS, SHORTAGE, windowOf } from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -43,7 +43,7 @@ export class Proposer {
    * window, may open a ballot. Any member may open one that only removes lost members, because their share of the load
    * is missing and suspicions spread quickly.
    */
-  propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number): Proposal {
+  propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number, pace = 1): Proposal {
     const window = windowOf(nowMs);
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
@@ -51,10 +51,13 @@ export class Proposer {
     this.#isStale = false;
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
-    if (this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
+    // Members that are short of CPU learn of joiners so slowly that each candidate seems settled, although all differ.
+    const isCheap = wanted.added.length <= (pace > 1 ? 1 : MAX_SMALL_CHANGE);
+    if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
     if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
-    const round = (window - windowOf(this.#debounce.firstMs)) % OPENING_ROUNDS;
-    return { wanted, mayOpen: openers(view, window, 2 ** round).includes(self) };
+    const turnOf = (ms: number): number => Math.floor(windowOf(ms) / Math.min(pace, SHORTAGE.maxWaitFactor));
+    const round = (turnOf(nowMs) - turnOf(this.#debounce.firstMs)) % OPENING_ROUNDS;
+    return { wanted, mayOpen: openers(view, turnOf(nowMs), 2 ** round).includes(self) };
   }
 
   /** Returns the time at which `propose` must be called again even if no input arrives. */
@@ -64,9 +67,9 @@ export class Proposer {
 }
 
 /**
- * Returns the positions of the members that may open a ballot in this window, possibly with duplicates. All members
+ * Returns the positions of the members that may open a ballot in this turn, possibly with duplicates. All members
  * compute the same list.
  */
-function openers(view: AgreedView, window: number, count: number): number[] {
-  return Array.from({ length: count }, (_, draw) => hash32(`${view.number}.${window}`, draw) % view.size);
+function openers(view: AgreedView, turn: number, count: number): number[] {
+  return Array.from({ length: count }, (_, draw) => hash32(`${view.number}.${turn}`, draw) % view.size);
 }

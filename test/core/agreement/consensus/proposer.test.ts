@@ -19,10 +19,11 @@ interface When {
   readonly windows?: number;
   readonly excluded?: Bitset;
   readonly laterMs?: number;
+  readonly pace?: number;
 }
 
 /** Returns the proposal of the member at position `self` after a continuous stream of join requests. */
-function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs = 0 }: When): Proposal {
+function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs = 0, pace = 1 }: When): Proposal {
   const requests = { joining: "", leaving: "" };
   const proposer = new Proposer(viewRequestsOf(requests));
   const endMs = startOf(W + windows) + UNSTABLE_MS;
@@ -31,7 +32,7 @@ function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs 
     proposer.review();
     proposer.propose(VIEW, self, excluded, ms);
   }
-  return proposer.propose(VIEW, self, excluded, endMs + laterMs);
+  return proposer.propose(VIEW, self, excluded, endMs + laterMs, pace);
 }
 
 /** Returns the positions of all members that may open a ballot. */
@@ -50,6 +51,11 @@ describe("a ballot for a ready candidate may be opened", () => {
       const max = 2 ** (windows % OPENING_ROUNDS);
       assert.ok(count >= Math.ceil(max / 2) && count <= max, `${counts}`);
     });
+  });
+
+  it("by few members if a settled candidate admits many agents, or several while CPU is short", () => {
+    assert.equal(openers({ windows: OPENING_ROUNDS - 1, laterMs: STABLE_MS }).length, 1);
+    assert.equal(openers({ pace: 4, laterMs: STABLE_MS }).length, 1);
   });
 
   it("by a different member in each cycle", () => {
