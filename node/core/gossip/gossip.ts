@@ -48,8 +48,9 @@ export class Gossip {
   readonly #peers = new Map<MemberId, Peer>();
   #flushedMs = LONG_AGO;
   #flushAtMs = Number.POSITIVE_INFINITY;
-  /** This is the largest delay of a turn since the last flush. */
+  /** This is the largest delay of a turn since the last flush, and in the interval before that. */
   #lateMs = 0;
+  #lateBeforeMs = 0;
   /** Urgent updates are batched for this long before they are sent. */
   #batchMs = FLUSH_MS;
   /** This agent last checked for pending decisions and updates at this time. */
@@ -362,8 +363,10 @@ export class Gossip {
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * this.#lateMs);
-    this.#lateMs = 0;
+    // After a single stall, a vote that is under way must hurry, because its view takes effect at a fixed time.
+    const lastingMs = Math.min(this.#lateMs, this.#lateBeforeMs);
+    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * lastingMs);
+    [this.#lateBeforeMs, this.#lateMs] = [this.#lateMs, 0];
     const peerStatus = this.peerStatus(localMs);
     const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
     const statusOnly: Frame = { peerStatus };

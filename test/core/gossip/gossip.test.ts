@@ -267,8 +267,10 @@ describe("an update", () => {
     [10, FLUSH_MS + 10 * FLUSH_LATE_FACTOR],
     [5000, QUIET_FLUSH_MS],
   ] as const) {
-    it(`is batched for ${expected} ms after a turn that was ${lateMs} ms late, then as usual again`, () => {
+    it(`is batched for ${expected} ms after two turns that were ${lateMs} ms late, then as usual again`, () => {
       const a = new GossipFixture("b").link("b");
+      a.gossip.turn(a.nowMs, lateMs);
+      a.nowMs += WINDOW_MS;
       a.gossip.turn(a.nowMs, lateMs);
       a.out.take();
       a.membership.take([member("d")], a.nowMs);
