@@ -110,7 +110,9 @@ function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[
 
 function crossedText({ thresholds }: Summary): string {
   const crossed = thresholds.filter(isFailing);
-  const names = [...new Set(crossed.map(({ metric }) => baseName(metric)))].join(", ");
+  // Without its zone, a threshold would seem to be crossed everywhere.
+  const nameOf = (selector: string): string => (/[{,]zone:/.test(selector) ? selector : baseName(selector));
+  const names = [...new Set(crossed.map(({ metric }) => nameOf(metric)))].join(", ");
   return crossed.length === 1
     ? `${names} ${crossed[0]!.expression} crossed`
     : `${crossed.length} thresholds crossed (${names})`;
