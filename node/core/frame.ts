@@ -287,6 +287,22 @@ export interface Handover {
   readonly ranges: readonly Range[];
 }
 
+/** A receipt lists members of a view that have a decision of a run. */
+export interface Receipt {
+  readonly run: RunId;
+  readonly decision: number;
+  readonly view: number;
+  readonly members: Bitset;
+  /**
+   * They had it by this time. In its own receipt an agent sends 0 and the receiver notes the time, because the frame may be
+   * held back until a sandbox has the decision too.
+   */
+  readonly byMs: number;
+}
+
+/** Further receipts go into another frame. */
+export const MAX_RECEIPTS = 512;
+
 /** A frame is one message between two agents. An absent field is treated as empty. */
 export interface Frame {
   readonly peerStatus?: PeerStatus;
@@ -313,5 +329,6 @@ export interface Frame {
   readonly queryResponse?: QueryResponse;
   readonly seriesSlice?: SeriesSlice;
   readonly handover?: Handover;
+  readonly receipts?: readonly Receipt[];
   readonly logs?: { readonly run: RunId; readonly lines: readonly LogLine[] };
 }

@@ -190,6 +190,7 @@ export class SwarmMachine {
       case "linkUp":
         this.#out.links.add(input.peer);
         this.#gossip.linkUp(input.peer, localMs);
+        this.#assignments.decisions.linkUp(input.peer, this.#nowMs);
         return true;
       case "linkDown":
         this.#linkDown(input.peer);
@@ -303,7 +304,7 @@ export class SwarmMachine {
     const hasHandover = this.#assignments.handovers.hear(frame, from, this.#nowMs);
     const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined && !hasHandover;
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
-    return isRoutine;
+    return !this.#assignments.decisions.hear(frame, from, this.#nowMs) && isRoutine;
   }
 
   /**
@@ -413,7 +414,7 @@ export class SwarmMachine {
         this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     this.#phases.turn(this.#nowMs);
     const wasAtMs = this.#leaving.atMs();
-    const { handovers } = this.#assignments;
+    const { handovers, decisions } = this.#assignments;
     handovers.turn(this.#nowMs);
     const mayExit = this.#leaving.turn(this.#nowMs, () => handovers.isHandedOver(this.#nowMs));
     if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
@@ -426,6 +427,7 @@ export class SwarmMachine {
       this.#out.push({ kind: "left" });
     }
     this.#finishGathers();
+    decisions.turn(this.#nowMs);
     for (const event of this.#runStates.changes(this.#nowMs)) this.#out.emit(event);
     this.#dueMs = Math.min(
       this.#results.nextMs(),
@@ -433,6 +435,7 @@ export class SwarmMachine {
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
       handovers.nextMs(this.#nowMs),
+      decisions.nextMs(),
       this.#publisher.nextMs(this.#nowMs),
       this.#phases.nextMs(),
       this.#time.swarmMs(this.#quorumGate.nextLocalMs()),

@@ -1,6 +1,7 @@
 // Defines the member and run records that agents replicate. Times are in swarm time, as in events.ts.
 
 import type { Factor } from "../plan/schedule/scaling.ts";
+import type { Stripe } from "../plan/schedule/stripe.ts";
 import type { Plan } from "../plan/types.ts";
 
 export type MemberId = string;
@@ -89,6 +90,27 @@ export interface RunControl {
   readonly teardown?: PhaseRecord;
   /** The absences are sorted by member, and the list is absent if it is empty. */
   readonly absences?: readonly Absence[];
+  /** The decisions are sorted by time, and the list is absent if it is empty. */
+  readonly decisions?: readonly Decision[];
+}
+
+/** A change of the rate or of the absences, which the members acknowledge. */
+export interface Decision {
+  readonly decidedAtMs: number;
+  /** The change applies from this time on. */
+  readonly fromMs: number;
+  /** `previousMs` is the `decidedAtMs` of the latest change of the rate that the author knew, or 0. */
+  readonly rate?: { readonly factor: number; readonly previousMs: number };
+  /** This is absent while the decision is open, because a member that lacks it may still have a share. */
+  readonly misses?: readonly Miss[];
+}
+
+/** In this period, a member may have used this stripe without knowing of a decision. */
+export interface Miss {
+  readonly memberHash: number;
+  readonly stripe: Stripe;
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
 export const ABORT_CAUSES = ["script", "setup", "unready"] as const;

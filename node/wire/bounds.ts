@@ -4,7 +4,9 @@
 // a few counters.
 
 import protobuf from "protobufjs";
+import { MAX_RECEIPTS } from "../core/frame.ts";
 import { FORGOTTEN_KEPT, FRAME_LISTS, HANDOVER, LOGS, MAX_ABSENCES, MEMBERS_KEPT } from "../core/limits.ts";
+import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { DROP_REASONS, ERROR_KINDS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
@@ -55,6 +57,11 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.members": MAX_ABSENCES,
   "Absences.fromMs": MAX_ABSENCES,
   "Absences.untilMs": MAX_ABSENCES,
+  "Control.decisions": MAX_DECISIONS,
+  // A miss is five numbers.
+  "Decision.misses": 5 * MAX_MISSES,
+  "Frame.receipts": MAX_RECEIPTS,
+  "Receipt.membersGaps": MAX_POSITIONS,
   "Logs.lines": LOGS.perFrame,
   "Handover.ranges": NUMBERS_PER_RANGE * HANDOVER.maxRanges,
   // Agents send only one report per frame, so this limit is generous.

@@ -4,6 +4,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
 import type { RunRecord } from "../core/records.ts";
 import { count, invalid, type Loose, message, messages } from "./check.ts";
+import { receiptFromWire, receiptToWire } from "./decisions.ts";
 import { handoverFromWire, handoverToWire } from "./handover.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
@@ -55,6 +56,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     seriesSlice: frame.seriesSlice && { ...frame.seriesSlice, series: seriesToWire(frame.seriesSlice.series) },
     logs: frame.logs && logsToWire(frame.logs),
     handover: frame.handover && handoverToWire(frame.handover),
+    receipts: frame.receipts?.map(receiptToWire),
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,
     peerStatus: frame.peerStatus,
@@ -159,6 +161,8 @@ function addRuns(frame: Draft, wire: Loose, operators: Operators | null): void {
   if (logs !== null) frame.logs = logsFromWire(logs);
   const handover = message(wire, "handover");
   if (handover !== null) frame.handover = handoverFromWire(handover);
+  const receipts = messages(wire, "receipts");
+  if (receipts.length > 0) frame.receipts = receipts.map(receiptFromWire);
   const slice = message(wire, "seriesSlice");
   if (slice !== null)
     frame.seriesSlice = { offset: count(slice, "offset"), series: seriesFromWire(message(slice, "series")) };

@@ -21,6 +21,7 @@ import {
   required,
   text,
 } from "./check.ts";
+import { decisionFromWire, decisionToWire } from "./decisions.ts";
 import { phasesFromWire, phasesToWire } from "./phases.ts";
 import { MAX_PLAN_BYTES, planHash } from "./plan-hash.ts";
 
@@ -54,7 +55,8 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   const document = withLevel(spec.document, level);
   const marked = level === undefined ? {} : { document, planHash: planHash(document) };
   const stopReason = STOP_REASONS.indexOf(control.stopReason);
-  return { ...sent, ...marked, control: { ...control, stopReason, ...phasesToWire(control) } };
+  const decisions = control.decisions?.map(decisionToWire);
+  return { ...sent, ...marked, control: { ...control, stopReason, decisions, ...phasesToWire(control) } };
 }
 
 /** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
@@ -94,6 +96,7 @@ function controlFromWire(wire: Loose): RunControl {
   const stopAtMs = number(wire, "stopAtMs", 0, MAX_TIME_MS) || null;
   if ((stopAtMs === null) !== (stopReason === null)) throw invalid("a stop needs both its time and its reason");
   const scaling = message(wire, "scaling");
+  const decisions = messages(wire, "decisions").map(decisionFromWire);
   return {
     sequence: count(wire, "sequence"),
     author: identifier(wire, "author"),
@@ -102,6 +105,7 @@ function controlFromWire(wire: Loose): RunControl {
     stopAtMs,
     stopReason,
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),
+    ...(decisions.length > 0 && { decisions }),
     ...phasesFromWire(wire, stopReason === "aborted"),
   };
 }

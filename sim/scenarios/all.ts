@@ -5,6 +5,7 @@ import { nearest } from "../../node/plan/syntax/suggest.ts";
 import { ADMISSIONS } from "./admissions.ts";
 import { HANDOVERS } from "./handovers.ts";
 import { IDLE } from "./idle.ts";
+import { LATE_DECISIONS } from "./late-decisions.ts";
 import { LOSSES } from "./losses.ts";
 import { MAJORITY_LOSSES } from "./majority-losses.ts";
 import { MIXTURES } from "./mixtures.ts";
@@ -33,6 +34,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MAJORITY_LOSSES,
   ...PHASES,
   ...HANDOVERS,
+  ...LATE_DECISIONS,
   ...ZONE_SCENARIOS,
   ...MIXTURES,
 ];

@@ -87,7 +87,7 @@ export class FaultInjector {
         );
       }
       case "scale":
-        this.#control.scale(this.#oneOfMajority(random), fault.to);
+        this.#control.scale(fault.onMinority ? this.#oneOfMinority(random) : this.#oneOfMajority(random), fault.to);
         return this.#log(`one agent is asked to scale the rate by ${fault.to}`);
       case "republish":
         this.#control.republish(random.pick(this.#world.running()));
@@ -111,6 +111,11 @@ export class FaultInjector {
       .running()
       .filter((agent) => !agent.isFrozen && isolated.every((some) => !some.has(agent.index)));
     return random.pick(reachable.length > 0 ? reachable : this.#world.running());
+  }
+
+  #oneOfMinority(random: Random): Agent {
+    const cutOff = this.#world.running().filter(({ index }) => this.#isolated.values().some((some) => some.has(index)));
+    return random.pick(cutOff.length > 0 ? cutOff : this.#world.running());
   }
 
   #end({ kind, who, oldestFirst, zone }: Of<"crash" | "unplug" | "leave">, random: Random): void {

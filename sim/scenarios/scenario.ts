@@ -60,8 +60,8 @@ export type Fault =
   | { readonly kind: "saturate"; readonly who: HowMany; readonly to: number; readonly forS: number }
   /** Stops the run as a user would, or with `byScript` as `test.abort()` does. */
   | { readonly kind: "stop"; readonly byScript?: true }
-  /** Sets the run's rate to `to` times the planned rate. */
-  | { readonly kind: "scale"; readonly to: number }
+  /** Sets the run's rate to `to` times the planned rate. With `onMinority`, an agent that is cut off is asked. */
+  | { readonly kind: "scale"; readonly to: number; readonly onMinority?: true }
   /** Publishes the same plan again, to a random agent. */
   | { readonly kind: "republish" }
   /** Lets separate swarms discover each other. */

@@ -12,6 +12,7 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { Decisions } from "./decisions.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
 /**
@@ -22,6 +23,7 @@ const LEASE_MARGIN_MS = 0.01;
 
 export class Assignments {
   readonly handovers: Handovers;
+  readonly decisions: Decisions;
   readonly #out: Outbox;
   readonly #runs: Runs;
   readonly #membership: Membership;
@@ -55,6 +57,13 @@ export class Assignments {
       leavesAtMs: () => leaving.atMs(),
       isReady: (run) => segmentsOf(run) !== null,
       reassign: (run) => this.#assign(run),
+    });
+    this.decisions = new Decisions({
+      out,
+      runs,
+      membership,
+      reassign: (run) => this.#assign(run),
+      change: (run, nowMs) => this.change(run, nowMs),
     });
   }
 
@@ -161,8 +170,10 @@ export class Assignments {
     const { startAtMs, stopAtMs, lineage, scaling, abort, setup } = run.control;
     const { agreement } = this.#membership;
     if (startAtMs === null || lineage !== agreement.lineage.id) return;
-    const own = this.#segmentsOf(run);
-    if (own === null) return;
+    this.decisions.follow(run);
+    const share = this.#segmentsOf(run);
+    if (share === null) return;
+    const own = this.decisions.narrowed(run, share);
     // An engine with a later start reaches each arrival later than the others, who may have sent it before a share moved.
     const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
     const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;

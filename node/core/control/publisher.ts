@@ -8,6 +8,7 @@ import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LineageId, MemberId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
+import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -121,7 +122,10 @@ export class Publisher {
     const factors = ramp ? withRamp(run.spec.plan, changed, { fromMs: sinceMs(fromMs), factor }, ramp) : changed;
     if (factors.length > MAX_FACTORS) return { kind: "notScaled", because: "tooOften" };
     const orderedAtMs = Math.max(nowMs, (scaling?.orderedAtMs ?? 0) + 1);
-    return { kind: "scaled", run: this.amend(run, { scaling: { orderedAtMs, factors } }, nowMs), fromMs };
+    const rate = { factor, previousMs: scaling?.orderedAtMs ?? 0 };
+    const decision = { decidedAtMs: orderedAtMs, fromMs: fromMs ?? nowMs, rate };
+    const decided = toAcknowledge(run.spec.plan, decision, this.#membership.agreement.view);
+    return { kind: "scaled", run: this.amend(run, { scaling: { orderedAtMs, factors }, ...decided }, nowMs), fromMs };
   }
 
   /**

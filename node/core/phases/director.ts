@@ -17,6 +17,7 @@ import {
   STRAGGLER_MS,
 } from "../limits.ts";
 import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
+import { toAcknowledge } from "../runs/decision-record.ts";
 import { mergeAbsences } from "../runs/phase-record.ts";
 import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import { canRun } from "../view/levels.ts";
@@ -194,7 +195,10 @@ export class Director {
       return returns ? [{ ...absence, untilMs: Math.ceil(nowMs + RETURN_LEAD_MS) }] : [];
     });
     if (view.members.every((one) => ready.has(one.id) || !canRun(one, spec))) this.#settledView = view;
-    return changed.length === 0 ? null : withAbsences(control, changed);
+    if (changed.length === 0) return null;
+    const fromMs = Math.min(...changed.map((one) => (one.untilMs === NEVER ? one.fromMs : one.untilMs)));
+    const decision = { decidedAtMs: Math.ceil(nowMs), fromMs };
+    return { ...withAbsences(control, changed), ...toAcknowledge(spec.plan, decision, view) };
   }
 }
 

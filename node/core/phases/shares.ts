@@ -50,7 +50,7 @@ export function isComputable({ view, followed, holders }: Share, zoning?: Zoning
   return views.values().every((one) => one === null || knowsZones(one, zoning));
 }
 
-function stripesWithout(absent: ReadonlySet<MemberId>, zoning?: Zoning): StripeIn {
+export function stripesWithout(absent: ReadonlySet<MemberId>, zoning?: Zoning): StripeIn {
   const byView = new Map<AgreedView, readonly Stripe[]>();
   return (view, member) => {
     if (!byView.has(view)) byView.set(view, stripesIn(view, groupsIn(view, absent, zoning)));

@@ -12,6 +12,7 @@ import {
   PHASE_SLACK_MS,
 } from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
+import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
@@ -24,7 +25,7 @@ const CLOSING_GRACE_MS = 2000;
  * clocks may differ, but all agents pick the same value.
  */
 export function mergeControl(a: RunControl, b: RunControl): RunControl {
-  const winner = withPhases(comesBefore(a, b) ? a : b, a, b);
+  const winner = withDecisions(withPhases(comesBefore(a, b) ? a : b, a, b), a.decisions, b.decisions);
   return withScaling(stoppedBy(earlierStop(a, b), winner), laterScaling(a.scaling, b.scaling));
 }
 
@@ -73,6 +74,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.stopReason === b.stopReason &&
     scalingText(a.scaling) === scalingText(b.scaling) &&
     phasesText(a) === phasesText(b) &&
+    decisionsText(a) === decisionsText(b) &&
     a.abort?.exception === b.abort?.exception &&
     a.setup?.result?.timedOut === b.setup?.result?.timedOut &&
     a.teardown?.result?.timedOut === b.teardown?.result?.timedOut

@@ -1,6 +1,7 @@
 // One run of a script on this agent. It has one sandbox at a time, and starts another if that dies under load.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { endMs } from "../../plan/schedule/duration.ts";
 import { type Assignment, losesPositions, mergeSegments } from "../../plan/schedule/schedule.ts";
@@ -78,7 +79,8 @@ export class ScriptRun {
     const { startAtMs } = hasBegun ? load.assignment : assignment;
     const segments = mergeSegments(load.assignment.segments, assignment.segments);
     const nowMs = this.#host.clock.nowMs();
-    const isUrgent = losesPositions(load.assignment.segments, segments, nowMs, nowMs + MAX_LEASE_MS);
+    const isScaled = !isDeepStrictEqual(load.assignment.factors, assignment.factors);
+    const isUrgent = isScaled || losesPositions(load.assignment.segments, segments, nowMs, nowMs + MAX_LEASE_MS);
     load.assignment = { ...assignment, startAtMs, segments };
     if (load.restarts.isWaiting) return;
     this.#send(load, { ...assignment, startAtMs });

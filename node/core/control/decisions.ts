@@ -1,0 +1,164 @@
+// Follows each change of a run's rate or absences until every member with a share has it or has lost its lease, so that
+// no arrival is sent twice however late the change arrives. docs/internals/membership.md states the rules.
+
+import type { Segment } from "../../plan/schedule/schedule.ts";
+import type { Step } from "../agreement/lease/timeline.ts";
+import { type Frame, MAX_RECEIPTS } from "../frame.ts";
+import { WINDOW_MS } from "../limits.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Outbox } from "../outbox.ts";
+import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
+import { inBatches } from "../runs/batches.ts";
+import { idOf, isOpen, RECEIPTS_LEVEL, sendsReceipts } from "../runs/decision-record.ts";
+import type { Runs } from "../runs/runs.ts";
+import { canRun } from "../view/levels.ts";
+import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircle, withoutMisses } from "./misses.ts";
+import { Receipts } from "./receipts.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** New receipts are forwarded together at this interval. They should cross the swarm in the second before a decision applies. */
+const BATCH_MS = 40;
+
+export interface Deps {
+  readonly out: Outbox;
+  readonly runs: Runs;
+  readonly membership: Membership;
+  /** Gives the load engine its assignment of a run anew. */
+  reassign(run: RunRecord): void;
+  /** Merges and announces a change of a run. */
+  change(run: RunRecord, nowMs: number): void;
+}
+
+interface Tracked {
+  readonly receipts: Receipts;
+  /** These go back to when the decision arrived, which the agreement's own steps do not. */
+  steps: readonly Step[];
+  hasQuorum: boolean;
+}
+
+export class Decisions {
+  readonly #deps: Deps;
+  #tracked = new Map<string, Tracked>();
+  #sentMs = Number.NEGATIVE_INFINITY;
+  #hasNews = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the part of this agent's share that no member can have sent for lack of a decision. */
+  narrowed(run: RunRecord, segments: Segment[]): Segment[] {
+    const misses = (run.control.decisions ?? []).flatMap((one) => untilCaughtUp(run, one, this.#missesOf(run, one)));
+    return withoutMisses(segments, misses, this.#deps.membership.own().id);
+  }
+
+  /** Returns true if the frame had a new receipt. */
+  hear({ receipts }: Frame, from: MemberId, nowMs: number): boolean {
+    const { chain } = this.#deps.membership.agreement;
+    if (receipts === undefined || !chain.remembers(from)) return false;
+    for (const receipt of receipts)
+      if (this.#tracked.get(keyOf(receipt.run, receipt.decision))?.receipts.take(receipt, chain, nowMs))
+        this.#hasNews = true;
+    return this.#hasNews;
+  }
+
+  /**
+   * Sends a new peer the decisions that it may lack. Later ones are forwarded at once, so a heartbeat that lets it take over
+   * a stripe never overtakes a decision that the heartbeat's sender had.
+   */
+  linkUp(peer: MemberId, nowMs: number): void {
+    const { out, runs, membership } = this.#deps;
+    const isMember = membership.agreement.view.positionOf(peer) >= 0;
+    const mayLack = (one: Decision): boolean => !isMember || isOpen(one);
+    const changed = runs.active(nowMs).filter(({ control }) => control.decisions?.some(mayLack));
+    for (const batch of inBatches(changed)) out.send(peer, { runs: batch });
+  }
+
+  nextMs(): number {
+    return this.#tracked.size === 0 ? NEVER : this.#sentMs + (this.#hasNews ? BATCH_MS : WINDOW_MS);
+  }
+
+  turn(nowMs: number): void {
+    const { runs, reassign } = this.#deps;
+    // Swarm time steps back if the agent follows another lineage.
+    this.#sentMs = Math.min(this.#sentMs, nowMs);
+    if (nowMs < this.nextMs()) return;
+    const open = runs.active(nowMs).filter(({ control }) => control.startAtMs !== null && control.decisions?.some(isOpen));
+    const entries = open.flatMap((run) =>
+      run.control.decisions!.filter(isOpen).map((one) => [keyOf(run.spec.id, idOf(one)), this.#track(run, one)] as const),
+    );
+    this.#tracked = new Map(entries);
+    const hasNews = this.#hasNews;
+    this.#send(nowMs);
+    for (const run of open) if (!this.#close(run, nowMs) && hasNews) reassign(run);
+  }
+
+  /** Starts to follow a run's open decisions. An agent that is not ready acknowledges them too. */
+  follow(run: RunRecord): void {
+    for (const decision of run.control.decisions?.filter(isOpen) ?? []) this.#track(run, decision);
+  }
+
+  #track(run: RunRecord, decision: Decision): Tracked {
+    const { agreement } = this.#deps.membership;
+    const tracked = this.#tracked.getOrInsertComputed(keyOf(run.spec.id, idOf(decision)), () => {
+      this.#hasNews = true;
+      return { receipts: new Receipts(run.spec.id, decision), steps: [], hasQuorum: false };
+    });
+    const steps = agreement.steps();
+    tracked.steps = [...tracked.steps.filter(({ fromMs }) => fromMs < steps[0]!.fromMs), ...steps];
+    tracked.hasQuorum ||= tracked.receipts.hasQuorum(agreement.view);
+    return tracked;
+  }
+
+  #missesOf(run: RunRecord, decision: Decision): readonly Miss[] {
+    if (decision.misses !== undefined) return decision.misses;
+    if (isOverruled(run, decision) || !sendsReceipts(this.#deps.membership.agreement.view)) return [];
+    const { receipts, steps, hasQuorum } = this.#track(run, decision);
+    if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs);
+    // The members that take over from this agent may never hear of the decision, so it must not take more because of it.
+    const { fromMs, mayRaise } = divergenceOf(run, decision);
+    return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map());
+  }
+
+  #send(nowMs: number): void {
+    const { out, membership } = this.#deps;
+    const [{ agreement }, self] = [membership, membership.own().id];
+    const isAlone = agreement.isMember() && agreement.view.size === 1;
+    const all = [...this.#tracked.values()].flatMap(({ receipts }) => {
+      const known = receipts.all(self, agreement.chain);
+      if (isAlone) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
+      return known;
+    });
+    [this.#sentMs, this.#hasNews] = [nowMs, false];
+    while (all.length > 0) {
+      const frame = { receipts: all.splice(0, MAX_RECEIPTS) };
+      // The share of an excluded member may be taken over by one that does not have the decision yet.
+      for (const peer of out.links) if (!agreement.isExcluded(peer)) out.send(peer, frame);
+    }
+  }
+
+  /**
+   * Writes the final misses into the run's record, for agents that come later. The oldest member does that, because it has
+   * seen the most views. Returns true if the run has changed.
+   */
+  #close(run: RunRecord, nowMs: number): boolean {
+    const { membership, change } = this.#deps;
+    const [{ agreement }, self] = [membership, membership.own().id];
+    const members = agreement.view.members.filter(
+      (one) => !agreement.isExcluded(one.id) && canRun(one, { level: RECEIPTS_LEVEL }),
+    );
+    if (members.sort((a, b) => a.fromWindow - b.fromWindow)[0]?.id !== self || !agreement.hasLease(nowMs)) return false;
+    const { spec, control } = run;
+    const decisions = control.decisions!.filter(isOpen).flatMap((decision) => {
+      const misses = this.#missesOf(run, decision);
+      return misses.every(({ untilMs }) => untilMs <= nowMs) ? [{ ...decision, misses: bounded(misses) }] : [];
+    });
+    if (decisions.length === 0) return false;
+    change({ spec, control: { ...control, decisions, sequence: control.sequence + 1, author: self } }, nowMs);
+    return true;
+  }
+}
+
+function keyOf(run: RunId, decision: number): string {
+  return `${run} ${decision}`;
+}

@@ -1,0 +1,157 @@
+// Finds what members may send because they have missed a decision, and leaves that out of this agent's share.
+//
+// A member that has missed an absence uses another stripe than the others expect. One that has missed a change of the rate
+// uses its own stripe, but is ahead or behind in the numbers, which matters as soon as that stripe changes hands.
+
+import { curveOf } from "../../plan/schedule/curve.ts";
+import { factorAt, factorsOf, scaled } from "../../plan/schedule/scaling.ts";
+import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { CIRCLE, type Stripe, widestGap } from "../../plan/schedule/stripe.ts";
+import type { Step } from "../agreement/lease/timeline.ts";
+import { ABSENCE_LEAD_MS, RETURN_LEAD_MS } from "../limits.ts";
+import { stripesWithout } from "../phases/shares.ts";
+import type { Absence, Decision, MemberId, Miss, RunRecord } from "../records.ts";
+import { MAX_MISSES } from "../runs/decision-record.ts";
+import { hash32 } from "../view/rings.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** From `fromMs` on, a member without the decision may differ from the others, and run at up to `maxFactor`. */
+interface Divergence {
+  readonly fromMs: number;
+  readonly maxFactor: number;
+  /** True if a member that has the decision may get ahead of one that lacks it. */
+  readonly mayRaise: boolean;
+}
+
+export function divergenceOf({ control }: RunRecord, decision: Decision): Divergence {
+  const { decisions = [], scaling } = control;
+  const [{ rate }, startAtMs] = [decision, control.startAtMs!];
+  if (rate === undefined) return { fromMs: decision.fromMs, maxFactor: 0, mayRaise: false };
+  const factors = scaling?.factors ?? [];
+  const sinceMs = (atMs: number): number => Math.max(0, Math.ceil(atMs - startAtMs));
+  // A change replaces those that its author did not know, and the previous one if that had not begun.
+  const replaced = decisions.filter((one) => {
+    if (one === decision || one.rate === undefined) return false;
+    if (one.decidedAtMs === rate.previousMs) return factorAt(factors, sinceMs(one.fromMs)) !== one.rate.factor;
+    return one.decidedAtMs > rate.previousMs && one.decidedAtMs <= decision.decidedAtMs;
+  });
+  const fromMs = Math.max(startAtMs, Math.min(decision.fromMs, ...replaced.map((one) => one.fromMs)));
+  const others = [factorAt(factors, sinceMs(fromMs) - 1), ...replaced.map((one) => one.rate!.factor)];
+  return { fromMs, maxFactor: Math.max(...others), mayRaise: rate.factor > Math.min(...others) };
+}
+
+/** Returns true if a change of the rate has lost against a concurrent one, so that nothing is wrong with missing it. */
+export function isOverruled({ control: { decisions = [] } }: RunRecord, decision: Decision): boolean {
+  if (decision.rate === undefined) return false;
+  const changes = decisions.filter(({ rate }) => rate !== undefined).reverse();
+  let atMs = changes[0]!.decidedAtMs;
+  for (const { decidedAtMs, rate } of changes)
+    if (decidedAtMs === atMs && atMs > decision.decidedAtMs) atMs = rate!.previousMs;
+  return atMs !== decision.decidedAtMs;
+}
+
+/** Returns the stripes that members may use without a decision. `knownByMs` has the time by which each one had it. */
+export function missesOf(
+  run: RunRecord,
+  decision: Decision,
+  steps: readonly Step[],
+  knownByMs: ReadonlyMap<MemberId, number>,
+): Miss[] {
+  const firstMs = Math.floor(divergenceOf(run, decision).fromMs);
+  const { absences = [] } = run.control;
+  const versions = absences.length === 0 ? [absences] : [absences, absencesBefore(absences, decision.decidedAtMs)];
+  const instants = instantsFrom(firstMs, [...steps, ...absences]);
+  const misses = new Map<string, Miss>();
+  for (const [i, atMs] of instants.entries()) {
+    const { view, holders } = steps.findLast((step) => step.fromMs <= atMs) ?? steps[0]!;
+    const owners = [...(view?.ids.map((id) => ({ id, view })) ?? []), ...holders];
+    const unaware = owners.filter(({ id }) => (knownByMs.get(id) ?? NEVER) > atMs);
+    for (const version of versions) {
+      const absent = version.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
+      const stripeIn = stripesWithout(new Set(absent.map(({ member }) => member)));
+      for (const owner of unaware) {
+        const stripe = stripeIn(owner.view, owner.id);
+        const key = `${owner.id} ${stripe.low} ${stripe.width}`;
+        // At a lower rate, a member begins a new stripe with numbers that the others have reached earlier.
+        const fromMs = misses.get(key)?.fromMs ?? (decision.rate === undefined ? Math.floor(atMs) : firstMs);
+        const untilMs = Math.ceil(Math.min(instants[i + 1] ?? NEVER, knownByMs.get(owner.id) ?? NEVER));
+        if (stripe.width > 0) misses.set(key, { memberHash: hashOf(owner.id), stripe, fromMs, untilMs });
+      }
+    }
+  }
+  return [...misses.values()];
+}
+
+function absencesBefore(absences: readonly Absence[], decidedAtMs: number): Absence[] {
+  return absences
+    .filter(({ fromMs }) => fromMs - ABSENCE_LEAD_MS < decidedAtMs)
+    .map((one) => (one.untilMs - RETURN_LEAD_MS < decidedAtMs ? one : { ...one, untilMs: NEVER }));
+}
+
+/** Returns a miss that leaves no member any share. */
+export function wholeCircle(fromMs: number, untilMs: number): Miss {
+  return { memberHash: 0, stripe: { low: 0, width: CIRCLE }, fromMs, untilMs };
+}
+
+export function bounded(misses: readonly Miss[]): readonly Miss[] {
+  if (misses.length <= MAX_MISSES) return misses;
+  return [misses.reduce((a, b) => wholeCircle(Math.min(a.fromMs, b.fromMs), Math.max(a.untilMs, b.untilMs)))];
+}
+
+/** Extends misses until the run has passed the numbers that a member at the former rate may have reached. */
+export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readonly Miss[]): readonly Miss[] {
+  if (decision.rate === undefined || misses.length === 0) return misses;
+  const [startAtMs, factors] = [run.control.startAtMs!, run.control.scaling?.factors ?? []];
+  const { fromMs, maxFactor } = divergenceOf(run, decision);
+  const sinceMs = Math.ceil(fromMs - startAtMs);
+  const former = [...factors.filter((one) => one.fromMs < sinceMs), { fromMs: sinceMs, factor: maxFactor }];
+  const endsMs = new Map(misses.map(({ untilMs }) => [untilMs, untilMs]));
+  for (const scenario of run.spec.plan.scenarios) {
+    const { executor, startTimeMs } = scenario;
+    if (!("curve" in executor)) continue;
+    const [actual, ahead] = [factors, former].map((list) => curveOf(scaled(executor, factorsOf(scenario, list))));
+    const startMs = startAtMs + startTimeMs;
+    for (const [untilMs, endMs] of endsMs) {
+      const k = ahead!.firstAtOrAfter(untilMs - startMs);
+      if (k <= actual!.firstAtOrAfter(untilMs - startMs)) continue;
+      endsMs.set(untilMs, Math.max(endMs, startMs + Math.min(actual!.timeOfMs(k), actual!.durationMs)));
+    }
+  }
+  return misses.map((miss) => ({ ...miss, untilMs: endsMs.get(miss.untilMs)! }));
+}
+
+/** Returns the segments of `self` without the stripes of the misses. */
+export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId): Segment[] {
+  if (misses.length === 0) return segments;
+  const ownHash = hashOf(self);
+  const narrowed: Segment[] = [];
+  for (const atMs of instantsFrom(segments[0]!.fromMs, [...segments, ...misses])) {
+    const current = misses.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
+    const whole = stripeAt(segments, atMs);
+    // A load thread never repeats its own numbers. But the threads divide a stripe anew whenever it changes.
+    const foreign = current.filter(({ memberHash, stripe }) => memberHash !== ownHash || !isSame(stripe, whole));
+    const stripe = isSame(gapIn(whole, foreign), whole) ? whole : gapIn(whole, current);
+    if (narrowed.length === 0 || !isSame(stripe, narrowed.at(-1)!.stripe)) narrowed.push({ fromMs: atMs, stripe });
+  }
+  return narrowed;
+}
+
+function gapIn(within: Stripe, misses: readonly Miss[]): Stripe {
+  const taken = misses.map(({ stripe }) => stripe);
+  return widestGap(within, taken);
+}
+
+/** Returns `firstMs` and all later instants at which one of the periods begins or ends, in order. */
+function instantsFrom(firstMs: number, periods: readonly { fromMs: number; untilMs?: number }[]): number[] {
+  const all = new Set(periods.flatMap(({ fromMs, untilMs = NEVER }) => [fromMs, untilMs]));
+  return [firstMs, ...[...all].filter((atMs) => atMs > firstMs && atMs < NEVER).sort((a, b) => a - b)];
+}
+
+function isSame(a: Stripe, b: Stripe): boolean {
+  return a.low === b.low && a.width === b.width;
+}
+
+function hashOf(member: MemberId): number {
+  return hash32(member, 0);
+}

@@ -1,0 +1,58 @@
+// Collects the receipts for one open decision, which say by when each member had it.
+
+import type { Receipt } from "../frame.ts";
+import type { Decision, MemberId, RunId } from "../records.ts";
+import { idOf } from "../runs/decision-record.ts";
+import { fits, listed, positionsOf } from "../view/bitset.ts";
+import type { Chain } from "../view/chain.ts";
+import type { AgreedView } from "../view/view.ts";
+
+/** Times are rounded up to steps of this length, so that most members share one receipt. A late member costs up to one step more. */
+const STEP_MS = 250;
+
+export class Receipts {
+  readonly knownByMs = new Map<MemberId, number>();
+  readonly #head: Pick<Receipt, "run" | "decision">;
+  readonly #fromMs: number;
+
+  constructor(run: RunId, decision: Decision) {
+    this.#head = { run, decision: idOf(decision) };
+    this.#fromMs = Math.floor(decision.fromMs);
+  }
+
+  /** Returns true if the receipt says anything new. */
+  take({ view: number, members, byMs }: Receipt, chain: Chain, nowMs: number): boolean {
+    const view = chain.at(number);
+    if (view === undefined || !fits(members, view.size)) return false;
+    const atMs = byMs || this.#fromMs + STEP_MS * Math.ceil((nowMs - this.#fromMs) / STEP_MS);
+    const ids = listed(members).map((position) => view.ids[position]!);
+    const news = ids.filter((id) => atMs < (this.knownByMs.get(id) ?? Number.POSITIVE_INFINITY));
+    for (const id of news) this.knownByMs.set(id, atMs);
+    return news.length > 0;
+  }
+
+  /** Returns all that is known. A member that is leaving still has a share, and is listed under its last view. */
+  all(self: MemberId, chain: Chain): Receipt[] {
+    const known = new Map([[self, 0], ...this.knownByMs]);
+    return [...Map.groupBy(known.keys(), (id) => chain.newestWith(id))].flatMap(([view, all]) =>
+      view === undefined
+        ? []
+        : [...Map.groupBy(all, (id) => known.get(id)!)].map(([byMs, ids]) => ({
+            ...this.#head,
+            view: view.number,
+            members: setOf(ids, view),
+            byMs,
+          })),
+    );
+  }
+
+  hasQuorum(view: AgreedView): boolean {
+    const ids = view.ids.filter((id) => this.knownByMs.has(id));
+    return view.isQuorum(setOf(ids, view));
+  }
+}
+
+function setOf(ids: readonly MemberId[], view: AgreedView): Receipt["members"] {
+  const positions = ids.map((id) => view.positionOf(id));
+  return positionsOf(positions, view.size);
+}
