@@ -9,11 +9,21 @@ import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, number } f
 
 export function decisionToWire({ decidedAtMs, fromMs, rate, misses }: Decision): Loose {
   const numbers = misses?.flatMap((one) => [one.memberHash, one.stripe.low, one.stripe.width, one.fromMs, one.untilMs]);
-  return { decidedAtMs, fromMs, isOfRate: rate !== undefined, ...rate, isClosed: misses !== undefined, misses: numbers };
+  return {
+    decidedAtMs,
+    fromMs,
+    isOfRate: rate !== undefined,
+    ...rate,
+    isClosed: misses !== undefined,
+    misses: numbers,
+  };
 }
 
 export function decisionFromWire(wire: Loose): Decision {
-  const rate = { factor: number(wire, "factor", 0, MAX_FACTOR), previousMs: number(wire, "previousMs", 0, MAX_TIME_MS) };
+  const rate = {
+    factor: number(wire, "factor", 0, MAX_FACTOR),
+    previousMs: number(wire, "previousMs", 0, MAX_TIME_MS),
+  };
   return {
     decidedAtMs: number(wire, "decidedAtMs", 0, MAX_TIME_MS),
     fromMs: number(wire, "fromMs", 0, MAX_TIME_MS),
@@ -24,7 +34,7 @@ export function decisionFromWire(wire: Loose): Decision {
 
 function missesFromWire(numbers: readonly number[]): Miss[] {
   const misses: Miss[] = [];
-  for (let at = 0; at < numbers.length; ) {
+  for (let at = 0; at < numbers.length;) {
     const next = (): number => numbers[at++] ?? Number.NaN;
     const miss = { memberHash: next(), stripe: { low: next(), width: next() }, fromMs: next(), untilMs: next() };
     if (!(miss.stripe.low + miss.stripe.width <= CIRCLE && miss.fromMs <= miss.untilMs && miss.untilMs <= MAX_TIME_MS))

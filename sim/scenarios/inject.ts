@@ -156,10 +156,15 @@ export class FaultInjector {
     this.#note("crash", `kill -9: ${agentCount(chosen.length)}, each replaced by a new one`);
   }
 
-  #pause({ who, forS, clockToo }: Of<"pause">, random: Random): void {
+  #pause({ who, forS, clockToo, leavesAfterS }: Of<"pause">, random: Random): void {
     const chosen = this.#choose(who, random);
     const seconds = draw(forS, random);
     for (const agent of chosen) this.#world.pause(agent.id, seconds * 1000, clockToo);
+    if (leavesAfterS !== undefined)
+      this.#after(Math.max(0, seconds + draw(leavesAfterS, random)), () => {
+        for (const agent of chosen) this.#world.leave(agent.id);
+        this.#note("leave", `SIGTERM: ${agentCount(chosen.length)}`);
+      });
     this.#note(
       "pause",
       `${clockToo ? "hosts are paused" : "SIGSTOP"} for ${seconds.toFixed(1)} s: ${agentCount(chosen.length)}`,

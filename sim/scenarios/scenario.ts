@@ -30,9 +30,15 @@ export type Fault =
   | { readonly kind: "restart"; readonly who: HowMany; readonly afterS: Drawn }
   /**
    * Pauses processes. With `clockToo` their clocks pause as well, as in a virtual machine that is migrated or
-   * snapshotted.
+   * snapshotted. With `leavesAfterS` they get SIGTERM that long after the end of the pause, or before it if negative.
    */
-  | { readonly kind: "pause"; readonly who: HowMany; readonly forS: Drawn; readonly clockToo?: true }
+  | {
+      readonly kind: "pause";
+      readonly who: HowMany;
+      readonly forS: Drawn;
+      readonly clockToo?: true;
+      readonly leavesAfterS?: Drawn;
+    }
   /** Delays every turn of the main thread's event loop by a time in the range `byMs`. */
   | { readonly kind: "slow"; readonly who: HowMany; readonly byMs: readonly [number, number]; readonly forS: Drawn }
   /** Puts agents on one host that has this fraction of a core for each of their main threads. */

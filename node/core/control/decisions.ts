@@ -83,9 +83,13 @@ export class Decisions {
     // Swarm time steps back if the agent follows another lineage.
     this.#sentMs = Math.min(this.#sentMs, nowMs);
     if (nowMs < this.nextMs()) return;
-    const open = runs.active(nowMs).filter(({ control }) => control.startAtMs !== null && control.decisions?.some(isOpen));
+    const open = runs
+      .active(nowMs)
+      .filter(({ control }) => control.startAtMs !== null && control.decisions?.some(isOpen));
     const entries = open.flatMap((run) =>
-      run.control.decisions!.filter(isOpen).map((one) => [keyOf(run.spec.id, idOf(one)), this.#track(run, one)] as const),
+      run.control
+        .decisions!.filter(isOpen)
+        .map((one) => [keyOf(run.spec.id, idOf(one)), this.#track(run, one)] as const),
     );
     this.#tracked = new Map(entries);
     const hasNews = this.#hasNews;

@@ -16,7 +16,11 @@ export const RECEIPTS_LEVEL = 3;
 type Decisions = RunControl["decisions"];
 
 /** Returns the part of a run's change that has the members acknowledge it. */
-export function toAcknowledge({ onMinority, scenarios }: Plan, decision: Decision, view: AgreedView): Pick<RunControl, "decisions"> {
+export function toAcknowledge(
+  { onMinority, scenarios }: Plan,
+  decision: Decision,
+  view: AgreedView,
+): Pick<RunControl, "decisions"> {
   // The numbers of VUs' iterations do not depend on the rate.
   const isHarmless = decision.rate !== undefined && !scenarios.some(({ executor }) => "curve" in executor);
   return isHarmless || onMinority === "hold" || !sendsReceipts(view) ? {} : { decisions: [decision] };
