@@ -29,15 +29,28 @@ function fixed(name: string, what: string, timeline: readonly Planned[], missing
 export const HANDOVERS: readonly Scenario[] = [
   {
     name: "stall-then-leave",
-    description: "all agents are paused for 0.7 s and one leaves right afterwards, twice",
+    description: "all agents are paused for 0.7 s and one leaves before, during or after that, twice",
     minAgents: 4,
     seconds: 30,
     loadS: 16,
     gracefulStopS: 10,
-    timeline: [2, 8.3].flatMap((atS): Planned[] => [
-      { atS, fault: { kind: "pause", who: "all", forS: [0.6, 0.7] } },
-      { atS: [atS + 0.7, atS + 0.9], fault: { kind: "leave", who: { count: 1 } } },
+    timeline: [3, 9.3].flatMap((atS): Planned[] => [
+      { atS: [atS, atS + 0.5], fault: { kind: "pause", who: "all", forS: 0.7 } },
+      { atS: [atS - 2, atS + 1.4], fault: { kind: "leave", who: { count: 1 } } },
     ]),
+    guarantees: [{ name: "conserves" }],
+  },
+  {
+    name: "stalled-leavers",
+    description: "three agents in turn are paused for up to 0.8 s, and get SIGTERM around the end of that",
+    minAgents: 4,
+    seconds: 28,
+    loadS: 14,
+    gracefulStopS: 10,
+    timeline: [2, 5, 8].map((atS) => ({
+      atS: [atS, atS + 1],
+      fault: { kind: "pause", who: { count: 1 }, forS: [0.1, 0.8], leavesAfterS: [-0.3, 0.3] },
+    })),
     guarantees: [{ name: "conserves" }],
   },
   {

@@ -127,6 +127,12 @@ const MUTATIONS: readonly Mutation[] = [
   },
   // All agents make these errors alike, so only the comparison with what they recorded can find them.
   {
+ name: "the numbers of a member that has missed a lower rate are used again", file: "control/decisions.ts", from: "untilCaughtUp(run, one, this.#missesOf(run, one))", to: "this.#missesOf(run, one)", scenario: "missed-pause", agents: 5, breaks: /never twice/ },
+  {
+ name: "a higher rate applies without a quorum", file: "control/decisions.ts", from: "return mayRaise ?", to: "return false ?", scenario: "missed-raise", agents: 5, breaks: /never twice/ },
+  {
+ name: "the stripe of a member that has missed an absence is used", file: "control/misses.ts", from: "absences.length === 0 ? [absences]", to: "true ? [absences]", scenario: "missed-absence", agents: 5, breaks: /never twice/ },
+  {
     name: "series that overflow are dropped instead of folded",
     file: "../metrics/series/merge.ts",
     from: "else folded.push(",

@@ -172,6 +172,11 @@ describe("the decoder rejects", () => {
       control({ scaling: { orderedAtMs: 0, factors: [5, 4].map((fromMs) => ({ fromMs, factor: 1 })) } }),
       /not in order/,
     ],
+    [
+      "a miss beyond the circle",
+      control({ decisions: [{ decidedAtMs: 1, fromMs: 2, misses: [{ memberHash: 1, stripe: { low: 1, width: 2 ** 32 }, fromMs: 2, untilMs: 3 }] }] }),
+      /a miss/,
+    ],
     ["a stop without a reason", control({ stopReason: null }), /stop/],
     ["a reason without a stop", control({ stopAtMs: null }), /stop/],
     ["a start beyond the year 2200", control({ startAtMs: YEAR_2201 }), /startAtMs/],

@@ -225,6 +225,16 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
               { fromMs: 12_345, factor: 0 },
             ],
           },
+          decisions: [
+            { decidedAtMs: 1_700_000_001_000, fromMs: 1_700_000_002_000, misses: [] },
+            { decidedAtMs: 1_700_000_002_000, fromMs: 1_700_000_003_000 },
+            {
+              decidedAtMs: 1_700_000_002_500.25,
+              fromMs: 1_700_000_003_500.25,
+              rate: { factor: 0, previousMs: 0 },
+              misses: [{ memberHash: 2 ** 32 - 1, stripe: { low: 0, width: 2 ** 32 }, fromMs: 1, untilMs: 1_700_000_009_000 }],
+            },
+          ],
         },
       },
     ],
@@ -267,6 +277,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
   },
   goodbye: { goodbye: true },
   pull: { pull: true },
+  receipts: { receipts: [{ run: RUN.spec.id, decision: 2 ** 32 - 1, view: 41, members: positions(0, 3), byMs: 0 }] },
   "a quiet frame": {
     peerStatus: PEER_STATUS,
     heartbeats: [{ view: 41, window: WINDOW, excluded: positions(), present: allPositions(200) }],

@@ -6,6 +6,7 @@ import type { Step } from "../agreement/lease/timeline.ts";
 import { type Frame, MAX_RECEIPTS } from "../frame.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
@@ -110,7 +111,7 @@ export class Decisions {
     });
     const steps = agreement.steps();
     tracked.steps = [...tracked.steps.filter(({ fromMs }) => fromMs < steps[0]!.fromMs), ...steps];
-    tracked.hasQuorum ||= tracked.receipts.hasQuorum(agreement.view);
+    tracked.hasQuorum ||= tracked.receipts.hasQuorum(this.#deps.membership.own().id, agreement.view);
     return tracked;
   }
 
@@ -118,10 +119,11 @@ export class Decisions {
     if (decision.misses !== undefined) return decision.misses;
     if (isOverruled(run, decision) || !sendsReceipts(this.#deps.membership.agreement.view)) return [];
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
-    if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs);
+    const zoning = zoningOf(run.spec, this.#deps.membership.members);
+    if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
     // The members that take over from this agent may never hear of the decision, so it must not take more because of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);
-    return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map());
+    return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map(), zoning);
   }
 
   #send(nowMs: number): void {

@@ -9,12 +9,14 @@ import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, type Stripe, widestGap } from "../../plan/schedule/stripe.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
 import { ABSENCE_LEAD_MS, RETURN_LEAD_MS } from "../limits.ts";
-import { stripesWithout } from "../phases/shares.ts";
+import type { Zoning } from "../membership/run-stripes.ts";
+import { isComputable, stripesWithout } from "../phases/shares.ts";
 import type { Absence, Decision, MemberId, Miss, RunRecord } from "../records.ts";
 import { MAX_MISSES } from "../runs/decision-record.ts";
 import { hash32 } from "../view/rings.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
+const WHOLE: Stripe = { low: 0, width: CIRCLE };
 
 /** From `fromMs` on, a member without the decision may differ from the others, and run at up to `maxFactor`. */
 interface Divergence {
@@ -57,6 +59,7 @@ export function missesOf(
   decision: Decision,
   steps: readonly Step[],
   knownByMs: ReadonlyMap<MemberId, number>,
+  zoning: Zoning | undefined,
 ): Miss[] {
   const firstMs = Math.floor(divergenceOf(run, decision).fromMs);
   const { absences = [] } = run.control;
@@ -64,14 +67,15 @@ export function missesOf(
   const instants = instantsFrom(firstMs, [...steps, ...absences]);
   const misses = new Map<string, Miss>();
   for (const [i, atMs] of instants.entries()) {
-    const { view, holders } = steps.findLast((step) => step.fromMs <= atMs) ?? steps[0]!;
+    const step = steps.findLast((one) => one.fromMs <= atMs) ?? steps[0]!;
+    const [{ view, holders }, isKnown] = [step, isComputable(step, zoning)];
     const owners = [...(view?.ids.map((id) => ({ id, view })) ?? []), ...holders];
     const unaware = owners.filter(({ id }) => (knownByMs.get(id) ?? NEVER) > atMs);
     for (const version of versions) {
       const absent = version.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
-      const stripeIn = stripesWithout(new Set(absent.map(({ member }) => member)));
+      const stripeIn = stripesWithout(new Set(absent.map(({ member }) => member)), zoning);
       for (const owner of unaware) {
-        const stripe = stripeIn(owner.view, owner.id);
+        const stripe = isKnown ? stripeIn(owner.view, owner.id) : WHOLE;
         const key = `${owner.id} ${stripe.low} ${stripe.width}`;
         // At a lower rate, a member begins a new stripe with numbers that the others have reached earlier.
         const fromMs = misses.get(key)?.fromMs ?? (decision.rate === undefined ? Math.floor(atMs) : firstMs);
@@ -91,7 +95,7 @@ function absencesBefore(absences: readonly Absence[], decidedAtMs: number): Abse
 
 /** Returns a miss that leaves no member any share. */
 export function wholeCircle(fromMs: number, untilMs: number): Miss {
-  return { memberHash: 0, stripe: { low: 0, width: CIRCLE }, fromMs, untilMs };
+  return { memberHash: 0, stripe: WHOLE, fromMs, untilMs };
 }
 
 export function bounded(misses: readonly Miss[]): readonly Miss[] {

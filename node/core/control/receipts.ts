@@ -46,8 +46,8 @@ export class Receipts {
     );
   }
 
-  hasQuorum(view: AgreedView): boolean {
-    const ids = view.ids.filter((id) => this.knownByMs.has(id));
+  hasQuorum(self: MemberId, view: AgreedView): boolean {
+    const ids = view.ids.filter((id) => id === self || this.knownByMs.has(id));
     return view.isQuorum(setOf(ids, view));
   }
 }

@@ -31,7 +31,8 @@ export function needsTeardown({ spec, control }: RunRecord): boolean {
 /** Returns the number of characters that a run adds to a frame. */
 export function recordLength({ spec, control }: RunRecord): number {
   const absences = (control.absences ?? []).reduce((sum, { member }) => sum + member.length + 16, 0);
-  return spec.document.length + (control.setup?.result?.data?.length ?? 0) + absences;
+  const decisions = (control.decisions ?? []).reduce((sum, { misses = [] }) => sum + 40 + 30 * misses.length, 0);
+  return spec.document.length + (control.setup?.result?.data?.length ?? 0) + absences + decisions;
 }
 
 /**
