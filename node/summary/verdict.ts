@@ -47,6 +47,9 @@ const DECIDING: readonly Warning["topic"][] = [
 /** With these errors the target sent no response. */
 const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
+/** One stall of the machine can mark this many points of a run as `bottleneck`. */
+const MAX_STALLED_POINTS = 2;
+
 /** The line of the verdict fits a terminal of this width, unless it has a single reason that is longer. */
 const LINE_COLUMNS = 80;
 
@@ -180,7 +183,7 @@ export function crossedReasons(summary: Summary): string[] {
 }
 
 /**
- * Says why a run has shown nothing about its target. As in k6, Locust and Artillery, that alone leaves the exit code
+ * Says why a run has not tested its target as planned. As in k6, Locust and Artillery, that alone leaves the exit code
  * at 0, but such a run has not passed.
  */
 function untested(summary: Summary): Reason[] {
@@ -192,10 +195,20 @@ function untested(summary: Summary): Reason[] {
   if (isAllFailed && requests.failed > 0) return failedRequests(summary);
   const thrown = failedIterations?.exception ?? 0;
   if (thrown > 0 && thrown >= iterations.completed) return plain("every iteration ended with an exception");
+  if (state === "finished" && wereVusSlowed(summary))
+    return plain("the generator was overloaded, so its VUs sent less than they should");
   // A stream or a subscription that is open until the end has received something.
   if (state !== "finished" || requests.total > 0 || requests.bytesReceived > 0) return [];
   if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
   return iterations.started > 0 && iterations.completed === 0 ? plain("no request or iteration ever ended") : [];
+}
+
+/** VUs have no schedule, so a saturated generator drops nothing. It only makes them slower. */
+function wereVusSlowed({ vuTime, generator, series }: Summary): boolean {
+  if (vuTime === undefined || generator.verdict !== "bottleneck") return false;
+  const judged = series.filter((point) => point.generator !== undefined);
+  const saturated = judged.filter((point) => point.generator === "bottleneck").length;
+  return saturated > Math.max(MAX_STALLED_POINTS, judged.length / 2);
 }
 
 /** A threshold on a time may have been crossed through the generator's fault. */

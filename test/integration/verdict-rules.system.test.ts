@@ -45,7 +45,7 @@ const COLUMNS = {
   },
   Locust({ write, target, does, seconds }) {
     const get = `self.client.get("/")`;
-    const body = { get, idle: "pass", busy: `sum(range(2 * 10**6)); ${get}`, throw: `raise ValueError("broken")` }[
+    const body = { get, idle: "pass", busy: `sum(range(4 * 10**6)); ${get}`, throw: `raise ValueError("broken")` }[
       does
     ];
     const file = `from locust import HttpUser, constant, task
@@ -61,7 +61,7 @@ class Visitor(HttpUser):
 };
 
 const REFUSED = [104, /must have at least one request/];
-const OVERLOADED = /lost by the generator|generator did not send|short of CPU|overloaded/;
+const OVERLOADED = /^INCOMPLETE: .*(lost by the generator|generator did not send|short of CPU|overloaded)/;
 /** A cell has the exit code and the last line. `all` stands for the columns that are not named, and null for no test. */
 const ROWS = {
   "a target that hangs": {
@@ -92,7 +92,7 @@ const ROWS = {
     all: [0, /^INCOMPLETE: every iteration ended with an exception/],
     Locust: [1, /^FAILED: .*every iteration ended with an exception/],
   },
-  "a saturated generator": { test: { does: "busy", seconds: 5 }, all: [111, OVERLOADED], Locust: [0, OVERLOADED] },
+  "a saturated generator": { test: { does: "busy", seconds: 6 }, all: [111, OVERLOADED], Locust: [0, OVERLOADED] },
 };
 const LOST = [111, /^INCOMPLETE: .*1 agent lost/];
 

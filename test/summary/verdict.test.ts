@@ -31,6 +31,16 @@ function healthy(change = {}) {
   });
 }
 
+/** Returns a run of VUs in which the generator was the bottleneck for some of ten seconds. */
+function saturatedFor(seconds) {
+  const series = Array.from({ length: 10 }, (_, t) => ({
+    ...healthy().series[0],
+    t,
+    generator: t < seconds ? "bottleneck" : "ok",
+  }));
+  return healthy({ vuTime: { plannedSeconds: 90, lostSeconds: 0 }, generator: { verdict: "bottleneck" }, series });
+}
+
 const CASES = [
   [healthy(), 0, "PASSED: 2 thresholds held; 500 requests, none failed"],
   [
@@ -54,6 +64,8 @@ const CASES = [
     111,
     "INCOMPLETE: 1 agent lost, so 3.80% of the load was not sent",
   ],
+  [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
+  [saturatedFor(6), 0, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
   [healthy({ state: "stopped" }), 105, "INCOMPLETE: the run was stopped after 2m30s"],
   [
     healthy({ state: "aborted", abort: { cause: "setup", reason: "401" } }),
@@ -69,7 +81,7 @@ for (const [summary, code, line] of CASES)
     const [, word, headline] = /^(\w+): (.*)/.exec(line);
     const { outcome } = withOutcome(summary);
     assert.deepEqual([outcome.result, outcome.exitCode, exitCode(summary)], [word.toLowerCase(), code, code]);
-    assert.equal(outcome.reasons.length > 0, code !== 0);
+    assert.equal(outcome.reasons.length > 0, word !== "PASSED");
     for (const mode of ["compact", "full"]) {
       const lines = summaryText(summary, { mode }).trimEnd().split("\n");
       assert.deepEqual([lines[0], lines.at(-1)], [line, line]);
