@@ -4,6 +4,7 @@ import { intervalMs } from "../../node/metrics/results.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { ownedShareAt } from "../../node/plan/schedule/lease.ts";
 import { MAX_SCRIPT_NUMBER } from "../../node/plan/schedule/pools.ts";
+import { NONE_LEFT } from "../../node/plan/schedule/range-table.ts";
 import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { type Assignment, stripeAt } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE, ownedBelow, owns } from "../../node/plan/schedule/stripe.ts";
@@ -90,7 +91,7 @@ export class VusWork {
       if (!owns(stripeAt(segments, startAtMs + atMs), vu)) continue;
       const number = table?.take() ?? this.#slot;
       if (number < 0) table!.askForMore();
-      this.#emptySinceMs = number < 0 ? Math.min(this.#emptySinceMs, atMs) : Number.POSITIVE_INFINITY;
+      this.#emptySinceMs = number === NONE_LEFT ? Math.min(this.#emptySinceMs, atMs) : Number.POSITIVE_INFINITY;
       if (number < 0 && atMs < this.#emptySinceMs + NUMBER_WAIT_MS) continue;
       this.started++;
       this.#pointOf(Math.floor(atMs / this.#widthMs)).started++;

@@ -1,7 +1,7 @@
 // Numbers the iterations of a script's constant-vus or ramping-vus scenario, for k6's `iterationInTest`.
 
 import { MAX_SCRIPT_NUMBER } from "../../plan/schedule/pools.ts";
-import type { RangeTable } from "../../plan/schedule/range-table.ts";
+import { NONE_LEFT, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
@@ -22,7 +22,8 @@ export class ScriptNumbers {
   mustWait(nowMs: number): boolean {
     if (this.#next < 0) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    this.#emptySinceMs = this.#next < 0 ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
+    // Numbers beyond the limit are certain to come, when the backup answers or is replaced.
+    this.#emptySinceMs = this.#next === NONE_LEFT ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
     return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
   }
 

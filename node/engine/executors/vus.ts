@@ -13,6 +13,7 @@ import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 import type { ScriptNumbers } from "./script-numbers.ts";
+import { tickAt, timedNumber } from "./timed-numbers.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
 const RAMP_TICK_MS = 50;
@@ -31,10 +32,8 @@ export interface VusLoadOptions extends ScenarioOptions {
 /** A VU that runs in this worker, or did so earlier in the scenario. */
 interface User extends Paced {
   readonly v: number;
-  /**
-   * The timestamp of the VU's last iteration, in microseconds. It ensures that the next iteration has a higher number.
-   */
-  lastStartUs: number;
+  /** The tick of the VU's last iteration. It ensures that the next iteration has a higher number. */
+  lastTick: number;
   /** The number of iterations that the VU has started in this worker. */
   starts: number;
   /** True while the VU has an iteration in flight. */
@@ -53,20 +52,13 @@ interface User extends Paced {
  * VU v of the swarm runs in the worker whose stripe contains its position. A VU that moves finishes its iteration in
  * the old worker and starts the next one in the new worker.
  *
- * An iteration's number is v + VUs * (microseconds since the scenario's start). This is unique across the swarm without
- * coordination while VUs * microseconds stays below 2^53, which allows 10,000 VUs for ten days or a million for two and
- * a half hours. Beyond that, numbers may repeat.
- *
+ * The numbers of iterations have gaps (timed-numbers.ts).
  * Data rows need numbers without gaps, so they use v + VUs * (iterations that the VU has started in this worker).
  */
 export class VusLoad implements ScenarioLoad {
   readonly #options: VusLoadOptions;
   #factors: readonly Factor[];
-  /**
-   * The highest VU count that the factors have allowed so far. It never decreases, so later iteration numbers are
-   * higher.
-   */
-  #maxVus = 0;
+  #plannedVus = 1;
   /** The number of VUs that share the data rows, and so the distance between one VU's consecutive rows. */
   #rowStride = 0;
   #span: Span;
@@ -219,11 +211,9 @@ export class VusLoad implements ScenarioLoad {
     const { executor } = this.#options;
     const factor = factorAt(this.#factors, elapsedMs);
     const plannedMax = plannedVus(executor);
-    const begun = this.#factors.filter(({ fromMs }) => fromMs <= elapsedMs);
-    const ramped = begun.map(({ ramp }) => Math.max(ramp?.from[0] ?? 0, ramp?.to[0] ?? 0));
     const vus = vusWith(executor, this.#factors, elapsedMs);
     this.#rowStride = Math.max(1, Math.ceil(factor * plannedMax), vus);
-    this.#maxVus = Math.max(Math.ceil(plannedMax * Math.max(1, ...begun.map((one) => one.factor))), ...ramped);
+    this.#plannedVus = Math.max(1, plannedMax);
     return vus;
   }
 
@@ -235,7 +225,7 @@ export class VusLoad implements ScenarioLoad {
       user = {
         v,
         onEnd,
-        lastStartUs: -1,
+        lastTick: -1,
         starts: 0,
         dueMs: Number.NEGATIVE_INFINITY,
         isPaced: false,
@@ -298,13 +288,12 @@ export class VusLoad implements ScenarioLoad {
     if (user.waitsForRow) this.#refused.delete(user);
     user.waitsForRow = false;
     this.#paced?.onStart(user, nowMs);
-    const elapsedUs = Math.floor((nowMs - this.#span.startMs) * 1000);
-    user.lastStartUs = Math.max(elapsedUs, user.lastStartUs + 1);
+    user.lastTick = Math.max(tickAt(nowMs - this.#span.startMs), user.lastTick + 1);
     user.isBusy = true;
     this.#starts++;
     this.#starting = true;
     const row = user.v + this.#rowStride * user.starts++;
-    const k = user.v + this.#maxVus * user.lastStartUs;
+    const k = timedNumber(user.v, this.#plannedVus, user.lastTick);
     const ofScript = scriptNumbers?.take(k);
     inFlight.start(ofScript ?? k, user.v, null, user.onEnd, startMs, ofScript ?? row);
     this.#starting = false;

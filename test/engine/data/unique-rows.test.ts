@@ -132,4 +132,6 @@ test("a script's VU waits for numbers that may be on their way, and then uses la
   assert.ok(numbers.take(0) > 1e12);
   table.add({ pool: 0, vu: 1, from: 5, to: 100 }, 0);
   assert.deepEqual([numbers.mustWait(2_001), numbers.take(0), numbers.take(0)], [false, 21, 25]);
+  table.setLimit(7);
+  assert.deepEqual([numbers.mustWait(3_000), numbers.mustWait(9_000)], [true, true], "the backup has yet to answer");
 });
