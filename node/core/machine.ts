@@ -83,6 +83,7 @@ export class SwarmMachine {
       this.#abortMonitor.forget(run);
       this.#weightController.forget(run);
       this.#phases.forget(run);
+      this.#assignments.decisions.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
@@ -265,6 +266,7 @@ export class SwarmMachine {
     const run = this.runs.get(ofEngine.run);
     const snapshot = run && this.#assignments.handovers.report(run, ofEngine);
     if (!run || !snapshot) return;
+    if (!("ranges" in ofEngine) && !snapshot.done) this.#assignments.decisions.engineDied(run);
     const wasShort = this.#lateness.wasShortSince(this.#time.localMs(run.control.startAtMs ?? NEVER));
     const totals = wasShort ? { ...snapshot.totals, shortOfCpu: [this.self] } : snapshot.totals;
     this.#phases.report(run, { ...snapshot, totals }, this.#nowMs);

@@ -307,8 +307,9 @@ const NOT_COUNTED = {
 function conserves(_: unknown, { target, planned, replies, runs }: Observations): CheckResult {
   if (target === null) return NOT_COUNTED;
   const missing = planned - target.distinct(runs[0] ?? "");
-  const reported = replies[0]?.summary?.iterations.started ?? 0;
-  const misreported = Math.abs(reported - target.timesMs.length);
+  const { started = 0, scheduled = 0 } = replies[0]?.summary?.iterations ?? {};
+  // An arrival that one agent has sent and another has dropped would fail a run of which nothing is missing.
+  const misreported = Math.abs(started - target.timesMs.length) + Math.max(0, scheduled - planned);
   const wrong = target.duplicates + missing + misreported;
   return none(wrong, `${missing} never sent, ${target.duplicates} sent twice, ${misreported} misreported`);
 }

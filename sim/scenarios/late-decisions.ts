@@ -12,12 +12,17 @@ function missed(name: string, description: string, timeline: readonly Planned[],
 
 export const LATE_DECISIONS: readonly Scenario[] = [
   // The rate is back up to 5 s after the partition heals. The minority may have used the numbers of the next 7 s.
-  missed("pause", "a minority is cut off just before the rate is set to zero, and agents join before it is restored", [
-    { atS: 2, fault: SPLIT },
-    { atS: [2, 2.2], fault: { kind: "scale", to: 0 } },
-    { atS: 10, fault: { kind: "join", who: { part: 0.25 } } },
-    { atS: 15, fault: { kind: "scale", to: 1 } },
-  ], 13_000),
+  missed(
+    "pause",
+    "a minority is cut off just before the rate is set to zero, and agents join before it is restored",
+    [
+      { atS: 2, fault: SPLIT },
+      { atS: [2, 2.2], fault: { kind: "scale", to: 0 } },
+      { atS: 10, fault: { kind: "join", who: { part: 0.25 } } },
+      { atS: 15, fault: { kind: "scale", to: 1 } },
+    ],
+    13_000,
+  ),
   missed("raise", "a minority that has just been cut off raises the rate twentyfold, and the majority does so later", [
     { atS: 0, fault: { kind: "scale", to: 0.05 } },
     { atS: 2, fault: SPLIT },

@@ -63,7 +63,8 @@ const LAYERS: Record<string, string[]> = {
   ],
   "node/core": [
     "machine.ts",
-    "control phases",
+    "control",
+    "phases",
     "gossip handover results",
     "summary",
     "membership runs",

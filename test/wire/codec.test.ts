@@ -174,7 +174,15 @@ describe("the decoder rejects", () => {
     ],
     [
       "a miss beyond the circle",
-      control({ decisions: [{ decidedAtMs: 1, fromMs: 2, misses: [{ memberHash: 1, stripe: { low: 1, width: 2 ** 32 }, fromMs: 2, untilMs: 3 }] }] }),
+      control({
+        decisions: [
+          {
+            decidedAtMs: 1,
+            fromMs: 2,
+            misses: [{ memberHash: 1, stripe: { low: 1, width: 2 ** 32 }, fromMs: 2, untilMs: 3 }],
+          },
+        ],
+      }),
       /a miss/,
     ],
     ["a stop without a reason", control({ stopReason: null }), /stop/],

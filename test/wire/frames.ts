@@ -232,7 +232,9 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
               decidedAtMs: 1_700_000_002_500.25,
               fromMs: 1_700_000_003_500.25,
               rate: { factor: 0, previousMs: 0 },
-              misses: [{ memberHash: 2 ** 32 - 1, stripe: { low: 0, width: 2 ** 32 }, fromMs: 1, untilMs: 1_700_000_009_000 }],
+              misses: [
+                { memberHash: 2 ** 32 - 1, stripe: { low: 0, width: 2 ** 32 }, fromMs: 1, untilMs: 1_700_000_009_000 },
+              ],
             },
           ],
         },

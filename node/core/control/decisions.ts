@@ -40,6 +40,7 @@ interface Tracked {
 export class Decisions {
   readonly #deps: Deps;
   #tracked = new Map<string, Tracked>();
+  readonly #restarted = new Set<RunId>();
   #sentMs = Number.NEGATIVE_INFINITY;
   #hasNews = false;
 
@@ -50,7 +51,18 @@ export class Decisions {
   /** Returns the part of this agent's share that no member can have sent for lack of a decision. */
   narrowed(run: RunRecord, segments: Segment[]): Segment[] {
     const misses = (run.control.decisions ?? []).flatMap((one) => untilCaughtUp(run, one, this.#missesOf(run, one)));
-    return withoutMisses(segments, misses, this.#deps.membership.own().id);
+    return withoutMisses(segments, misses, this.#restarted.has(run.spec.id) ? null : this.#deps.membership.own().id);
+  }
+
+  /** Notes that the engine's process has died. The next one does not know which numbers it had reached. */
+  engineDied(run: RunRecord): void {
+    if (!run.spec.plan.scenarios.some(({ executor }) => "curve" in executor)) return;
+    this.#restarted.add(run.spec.id);
+    if (run.control.decisions !== undefined) this.#deps.reassign(run);
+  }
+
+  forget(run: RunId): void {
+    this.#restarted.delete(run);
   }
 
   /** Returns true if the frame had a new receipt. */

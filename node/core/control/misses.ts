@@ -125,10 +125,10 @@ export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readon
   return misses.map((miss) => ({ ...miss, untilMs: endsMs.get(miss.untilMs)! }));
 }
 
-/** Returns the segments of `self` without the stripes of the misses. */
-export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId): Segment[] {
+/** Returns segments without the stripes of the misses. The member `self` keeps a stripe that only it has used. */
+export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId | null): Segment[] {
   if (misses.length === 0) return segments;
-  const ownHash = hashOf(self);
+  const ownHash = self === null ? null : hashOf(self);
   const narrowed: Segment[] = [];
   for (const atMs of instantsFrom(segments[0]!.fromMs, [...segments, ...misses])) {
     const current = misses.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
