@@ -3,10 +3,10 @@
 import { intervalMs } from "../../node/metrics/results.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { ownedShareAt } from "../../node/plan/schedule/lease.ts";
-import { MAX_SCRIPT_NUMBER } from "../../node/plan/schedule/pools.ts";
 import { NONE_LEFT } from "../../node/plan/schedule/range-table.ts";
 import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { type Assignment, stripeAt } from "../../node/plan/schedule/schedule.ts";
+import { spareNumber } from "../../node/plan/schedule/spare-numbers.ts";
 import { CIRCLE, ownedBelow, owns } from "../../node/plan/schedule/stripe.ts";
 import { type VusExecutor, vuPeriods, vusAt } from "../../node/plan/schedule/vu-time.ts";
 import type { Moment } from "./fixed-iterations.ts";
@@ -95,7 +95,7 @@ export class VusWork {
       if (number < 0 && atMs < this.#emptySinceMs + NUMBER_WAIT_MS) continue;
       this.started++;
       this.#pointOf(Math.floor(atMs / this.#widthMs)).started++;
-      hit(number < 0 ? MAX_SCRIPT_NUMBER + this.#slot : number, startAtMs + atMs - offsetMs);
+      hit(number < 0 ? spareNumber(this.#slot) : number, startAtMs + atMs - offsetMs);
     }
     this.#countVuTime(fromMs, toMs);
     this.#doneMs = untilMs;

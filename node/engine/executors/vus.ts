@@ -285,10 +285,18 @@ export class VusLoad implements ScenarioLoad {
       user.waitsForRow = true;
       return this.#retryLater(user, nowMs + ROW_RETRY_MS);
     }
+    // Scripts index data with their numbers, so a VU has only one spare number for each millisecond.
+    const tick = scriptNumbers
+      ? Math.floor(nowMs) - Math.floor(this.#span.startMs)
+      : Math.max(tickAt(nowMs - this.#span.startMs), user.lastTick + 1);
+    if (scriptNumbers?.isEmpty === true && tick <= user.lastTick) {
+      user.waitsForRow = true;
+      return this.#retryLater(user, nowMs + 1);
+    }
     if (user.waitsForRow) this.#refused.delete(user);
     user.waitsForRow = false;
     this.#paced?.onStart(user, nowMs);
-    user.lastTick = Math.max(tickAt(nowMs - this.#span.startMs), user.lastTick + 1);
+    user.lastTick = Math.max(tick, user.lastTick);
     user.isBusy = true;
     this.#starts++;
     this.#starting = true;

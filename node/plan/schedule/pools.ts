@@ -10,7 +10,7 @@ import { rowRangesOf } from "./row-ranges.ts";
 import { plannedVus } from "./vu-ids.ts";
 import { hasVuTime } from "./vu-time.ts";
 
-/** A script's iteration numbers stay below this one, which is more than any plan may have iterations. */
+/** The ranges of a script's iteration numbers end at this one, which is more than any plan may have iterations. */
 export const MAX_SCRIPT_NUMBER = 2 ** 40;
 /** Up to this many rows have no reserve. A lower value would make small tables trickle out over the whole scenario. */
 const MAX_ROWS_WITHOUT_RESERVE = 100;

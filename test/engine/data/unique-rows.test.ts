@@ -121,7 +121,7 @@ test("the VUs of a thread that joins wait for its first rows, and running out is
   assert.deepEqual([rows.wasStarved(8), rows.wasStarved(8), rows.wasStarved(7)], [true, false, false]);
 });
 
-test("a script's VU waits for numbers that may be on their way, and then uses large ones", () => {
+test("a script's VU waits for numbers that may be on their way, and then uses spare ones", () => {
   const pool = { kind: "numbers", scenario: 0, vus: 4, total: 2 ** 40, isMovable: true } as const;
   const table = new RangeTable(pool, allocateRanges(pool, 1));
   const numbers = new ScriptNumbers(table);
@@ -129,9 +129,21 @@ test("a script's VU waits for numbers that may be on their way, and then uses la
     [0, 1_999, 2_000].map((nowMs) => numbers.mustWait(nowMs)),
     [true, true, false],
   );
-  assert.ok(numbers.take(0) > 1e12);
+  assert.equal(numbers.take(0), 1e7);
   table.add({ pool: 0, vu: 1, from: 5, to: 100 }, 0);
-  assert.deepEqual([numbers.mustWait(2_001), numbers.take(0), numbers.take(0)], [false, 21, 25]);
+  assert.deepEqual([numbers.mustWait(2_001), numbers.take(0), numbers.mustWait(2_002), numbers.take(0)], [false, 21, false, 25]);
   table.setLimit(7);
   assert.deepEqual([numbers.mustWait(3_000), numbers.mustWait(9_000)], [true, true], "the backup has yet to answer");
+});
+
+test("a range never hands out a spare number, and both kinds still reach every row of a table", () => {
+  const pool = { kind: "numbers", scenario: 0, vus: 1, total: 2 ** 40, isMovable: true } as const;
+  const [held, lost] = [0, 1].map(() => new RangeTable(pool, allocateRanges(pool, 1)));
+  held.add({ pool: 0, vu: 0, from: 1e7, to: 2e7 }, 0);
+  const lists = [held, lost].map((table) => {
+    const numbers = new ScriptNumbers(table);
+    return Array.from({ length: 500 }, (_, i) => (numbers.mustWait(0), numbers.take(i)));
+  });
+  assert.deepEqual([new Set(lists.flat()).size, Math.max(...lists.flat())], [1000, 1e7 + 999]);
+  for (const list of lists) assert.equal(new Set(list.map((number) => number % 10)).size, 10);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gate } from "../../../node/engine/base/gate.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
+import { ScriptNumbers } from "../../../node/engine/executors/script-numbers.ts";
 import { VusLoad } from "../../../node/engine/executors/vus.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
@@ -42,7 +43,7 @@ for (const [elapsedMs, vus] of [
 }
 
 /** Creates a VU executor whose iterations end only when the test ends them. */
-function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
+function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, scriptNumbers = null) {
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [COUNTED])));
   const open = new Map<number, (iteration: Iteration) => void>();
   const started: number[] = [];
@@ -84,6 +85,7 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
     gate,
     clock: { swarmOf: () => clock.nowMs },
     intervalAt: () => 0,
+    scriptNumbers,
   });
   function end(vu: number): void {
     const onEnd = open.get(vu)!;
@@ -97,6 +99,17 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
   const missed = () => arena.totals().scenarios[0]!.dropped[DROP_REASONS.indexOf("no_connection")];
   return { load, turn, end, open, started, forgotten, rows, worker, missed };
 }
+
+test("a script's VU without a range gets one spare number in each millisecond", () => {
+  const { turn, end, rows } = setUp(constant(1, 10_000), gateOf(), new ScriptNumbers({ take: () => -1, askForMore() {} }));
+  turn(0);
+  turn(2_100);
+  end(0);
+  turn(2_100.5);
+  assert.equal(rows.length, 1);
+  turn(2_101.5);
+  assert.ok(rows.length === 2 && rows[0] < rows[1] && rows[1] < 1e7 + 50_000, `${rows}`);
+});
 
 test("VUs that have moved to another worker are released once they are idle", () => {
   const { load, turn, end, forgotten } = setUp(constant(8, 10_000), gateOf());
