@@ -131,7 +131,10 @@ test("a script's VU waits for numbers that may be on their way, and then uses sp
   );
   assert.equal(numbers.take(0), 1e7);
   table.add({ pool: 0, vu: 1, from: 5, to: 100 }, 0);
-  assert.deepEqual([numbers.mustWait(2_001), numbers.take(0), numbers.mustWait(2_002), numbers.take(0)], [false, 21, false, 25]);
+  assert.deepEqual(
+    [numbers.mustWait(2_001), numbers.take(0), numbers.mustWait(2_002), numbers.take(0)],
+    [false, 21, false, 25],
+  );
   table.setLimit(7);
   assert.deepEqual([numbers.mustWait(3_000), numbers.mustWait(9_000)], [true, true], "the backup has yet to answer");
 });

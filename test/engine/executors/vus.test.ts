@@ -101,7 +101,11 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, s
 }
 
 test("a script's VU without a range gets one spare number in each millisecond", () => {
-  const { turn, end, rows } = setUp(constant(1, 10_000), gateOf(), new ScriptNumbers({ take: () => -1, askForMore() {} }));
+  const { turn, end, rows } = setUp(
+    constant(1, 10_000),
+    gateOf(),
+    new ScriptNumbers({ take: () => -1, askForMore() {} }),
+  );
   turn(0);
   turn(2_100);
   end(0);
