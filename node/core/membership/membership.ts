@@ -261,6 +261,8 @@ export class Membership {
    * members may send.
    */
   hear(frame: Frame, from: MemberId, nowMs: number): boolean {
+    if (frame.chain !== undefined && this.#mayFollowAgain(frame.chain))
+      this.follow(this.#agreement.lineage, frame, from, nowMs);
     const longLeaseUntil = frame.peerStatus?.longLeaseUntil;
     // This is accepted from any peer, because it only delays a takeover and must reach every agent that hears of its sender.
     if (longLeaseUntil !== undefined) this.#agreement.pace.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
@@ -269,6 +271,16 @@ export class Membership {
     const isTrusted = this.#isMember(from);
     if (isTrusted) this.#agreement.take(frame, nowMs);
     return isTrusted || MEMBER_ONLY_FIELDS.every((part) => frame[part] === undefined);
+  }
+
+  /**
+   * Returns whether a newcomer that has reached no member yet takes a newer state from any peer, as it did the first one.
+   * Otherwise all agents that start together would queue at the founder, which is the only member that they know.
+   */
+  #mayFollowAgain(data: ChainData): boolean {
+    if (this.hasRequestedJoin || !this.isNewcomer() || this.own().state === "left") return false;
+    const chain = [...this.#out.links].some((id) => this.#isMember(id)) ? null : Chain.of(data);
+    return chain !== null && chain.current.number > this.#agreement.view.number && !chain.remembers(this.#self);
   }
 
   /**

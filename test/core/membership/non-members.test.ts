@@ -9,7 +9,7 @@ import { Chain } from "../../../node/core/view/chain.ts";
 import type { AgreedView } from "../../../node/core/view/view.ts";
 import { change, commitOf, set } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
-import { insider, type MembershipFixture, outsider, W } from "./single-agent.ts";
+import { insider, type MembershipFixture, outsider, stateFrame, W } from "./single-agent.ts";
 
 const suspicion = { view: 2, target: 1, version: 9, kind: "silent" } as const;
 
@@ -132,6 +132,19 @@ describe("an agent with no trusted member left", () => {
     const newest = later(x.membership.agreement.chain, "abc", "y");
     x.membership.hear({ chain: newest.data() }, "y", NOW);
     assert.equal(x.view(), `${newest.current.number}:y`);
+  });
+
+  it("takes a newer state from another newcomer, but only until it has reached a member or asked to join", () => {
+    for (const [link, hasAsked, view] of [["y", false, "2:abcd"], ["a", false, "1:abc"], ["y", true, "1:abc"]] as const) {
+      const x = outsider();
+      const next = Chain.of(x.membership.agreement.chain.data())!;
+      next.adopt(commitOf(next.current, change(next.current, "", "d")));
+      x.out.links.add(link);
+      if (hasAsked) x.membership.requestJoin();
+      x.membership.hear({ ...stateFrame(next.data()), members: [..."abcd"].map((id) => member(id)) }, "y", NOW);
+      assert.equal(x.view(), view);
+      assert.equal(x.record("d") !== undefined, view === "2:abcd");
+    }
   });
 
   it("learns of its admission from a fellow newcomer if the members that admitted it are gone", () => {
