@@ -83,8 +83,6 @@ const ROWS = {
     test: { does: "idle" },
     all: [0, /^PASSED: .*no request was sent/],
     plan: REFUSED,
-    // Artillery exits with 1 for a file that it refuses, and so does its command here.
-    Artillery: [1, REFUSED[1]],
   },
   "code that always throws": {
     test: { does: "throw" },
