@@ -241,7 +241,8 @@ export class Dialer {
       return true;
     } catch (cause) {
       // An agent that has passed the handshake before has the right key, so its silence means that it is stalled.
-      const isStalled = this.#found.has(address) && isTimeout(cause);
+      // While the swarm is short of CPU, that is the likely reason for any silence.
+      const isStalled = (this.#found.has(address) || this.#pace() > 1) && isTimeout(cause);
       if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
       return false;
