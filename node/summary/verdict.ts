@@ -207,7 +207,8 @@ function untested(summary: Summary): Reason[] {
 function wereVusSlowed({ vuTime, generator, series }: Summary): boolean {
   if (vuTime === undefined || generator.verdict !== "bottleneck") return false;
   const judged = series.filter((point) => point.generator !== undefined);
-  const saturated = judged.filter((point) => point.generator === "bottleneck").length;
+  // VUs that hold each other up fall into step, so the thread is idle while all of them pause.
+  const saturated = judged.filter((point) => point.generator !== "ok").length;
   return saturated > Math.max(MAX_STALLED_POINTS, judged.length / 2);
 }
 

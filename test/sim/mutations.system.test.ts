@@ -59,7 +59,7 @@ const MUTATIONS: readonly Mutation[] = [
     from: "if (before === 0) return false;",
     to: "return false;",
     scenario: "split-one-way-tcp",
-    agents: 12,
+    agents: 30,
     breaks: /takes over/,
   },
   {

@@ -57,6 +57,7 @@ describe("the decoder of each part survives mutated bytes", () => {
       ballots: true,
       suspicions: true,
       echo: true,
+      receipts: true,
       query: true,
       queryResponse: true,
       forgotten: true,

@@ -33,7 +33,8 @@ export interface ChildBatch {
 export type FromChild =
   | { readonly kind: "ready"; readonly hosts: readonly string[]; readonly atMs: number }
   | { readonly kind: "failed"; readonly message: string; readonly file: string | null; readonly line: number | null }
-  | { readonly kind: "alive" | "quit" }
+  /** "starting" comes just before the first users, who may keep the process from sending a batch for seconds. */
+  | { readonly kind: "alive" | "starting" | "quit" }
   | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
   | ChildBatch;
 

@@ -23,6 +23,7 @@ export class Worker implements MonitoredThread {
   last: ChildBatch | null = null;
   /** The process's clock is at least this far ahead of the monotonic clock here. */
   #aheadMs = Number.NEGATIVE_INFINITY;
+  #isStarting = false;
   #isEnding = false;
   #time = { idle: 0, active: 0, utilization: 0 };
 
@@ -31,7 +32,7 @@ export class Worker implements MonitoredThread {
       if (before === undefined) return now;
       const [idle, active] = [now.idle - before.idle, now.active - before.active];
       // A process that has sent nothing since is blocked, unless its users have yet to start or are ending.
-      const whenSilent = this.#hasUsers() ? 1 : 0;
+      const whenSilent = this.#hasUsers() || (this.#isStarting && !this.#isEnding) ? 1 : 0;
       return { idle, active, utilization: idle + active === 0 ? whenSilent : active / (idle + active) };
     },
   };
@@ -50,7 +51,8 @@ export class Worker implements MonitoredThread {
         return ready.resolve(message.hosts);
       }
       if (message.kind === "batch") this.#took(message);
-      if (message.kind !== "alive") onMessage(message);
+      if (message.kind === "starting") this.#isStarting = true;
+      else if (message.kind !== "alive") onMessage(message);
     });
     const heard = watchSilence(this.process.ended, (seconds) => {
       const limit = this.#hasUsers() ? MAX_SILENT_SECONDS : MAX_SILENT_SECONDS_WITHOUT_USERS;

@@ -174,6 +174,7 @@ class AgentRunner:
         self._fire("test_start")
         for each in environment.user_classes if environment.host else []:
             each.host = environment.host
+        pipe.send({"kind": "starting"})
         self._has_started = True
         if self._settings["shape"] == "live" and getattr(environment, "shape_class", None) is not None:
             self._runner.greenlet.spawn(self._tick_shape, environment.shape_class)
