@@ -27,7 +27,7 @@ Every agent exports the same metrics in up to three ways. Five Grafana [dashboar
 ## Remote write
 
 \`\`\`sh
-npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/write
+loadswarm agent --remote-write-url http://127.0.0.1:9090/api/v1/write
 \`\`\`
 
 - **Labels.** Pushed series also have the labels ${COMMON_LABEL_LIST}. \`job\` is \`loadswarm\`, and
@@ -53,7 +53,7 @@ While the identity is refused, samples wait in the queue as in an outage, and th
 
 - **\`sigv4\`** uses the first of these: \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, the web identity that the service
   account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
-  For that one, the NetworkPolicy of \`k8s/\` needs a rule for port 80 of 169.254.170.23. The role needs \`aps:RemoteWrite\`.
+  For that one, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`.
   \`--remote-write-role ARN\` assumes a second role, and so does a profile with \`role_arn\`, which may have an \`external_id\`.
   Profiles with SSO, MFA or \`credential_process\` are refused. The region comes from the URL, \`AWS_REGION\` or the profile,
   and \`AWS_ENDPOINT_URL_STS\` names another token service.
@@ -67,7 +67,7 @@ While the identity is refused, samples wait in the queue as in an outage, and th
 
 Remote write, OTLP and the requests for credentials go through \`HTTPS_PROXY\`, or for \`http://\` through \`HTTP_PROXY\`.
 \`NO_PROXY\` lists the domains, addresses and address blocks to reach directly, or is \`*\`. Link-local addresses, and plain
-HTTP to loopback, never go through a proxy. Neither does the load.
+HTTP to loopback, never go through a proxy. The load has [its own rules](protocols.md#proxies).
 
 ## OpenTelemetry
 
