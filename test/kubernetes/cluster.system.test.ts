@@ -163,7 +163,10 @@ function changesOfValues(): void {
     await bed.cluster.run(blockAfter("A swarm from the chart takes Jobs"));
     bed.write("script.js", scriptOf("script", "3s"));
     const script = `--set-file script.source=script.js --set script.env.TARGET=${TARGET}`;
-    const { code, stdout, summary, hits } = await published(`${documented(HELM_INSTALL)} ${script}`, "script");
+    // A release has the chart as an archive.
+    await bed.cluster.run("helm package k8s/chart");
+    const install = documented(HELM_INSTALL, { "k8s/chart": `./loadswarm-${VERSION}.tgz` });
+    const { code, stdout, summary, hits } = await published(`${install} ${script}`, "script");
     assert.deepEqual([code, hits.length, summary.requests.total], [0, 3 * RATE, 3 * RATE], stdout);
     assert.equal(twice(hits, 0, Infinity), 0);
 
