@@ -230,7 +230,7 @@ function tableOf<T>(
 
 /** Bars compare the zones' p(95). */
 function zones(summary: Summary, limit: number): Markup[] {
-  const columns = zoneColumns(summary, ["med", "p(99)", "p(95)"]);
+  const columns = zoneColumns(summary, ["avg", "med", "p(95)"]);
   const selection = selectZones(summary, limit);
   return tableOf("Zones", "zone", ["zone", ...columns.map(({ title }) => title)], selection, (zone) => {
     const tone = zone.problems[0]?.tone ?? "";
