@@ -70,10 +70,12 @@ it("the tutorial works as it is written, and prints what it shows", LOCUST_2, as
   const hasStalled = Array.from({ length: 60 }, (_, ago) => stalls.worstMs(Date.now() / 1000 - ago)).some(
     (ms) => ms >= STALL_MS,
   );
-  if (hasStalled) t.diagnostic("The machine stalled, so the last verdict may name another cause.");
+  // Agents that are short of CPU take over more slowly, which can be the larger part of the loss.
+  const wasBusy = hasStalled || /^short of CPU: /m.test(ofSwarm);
+  if (wasBusy) t.diagnostic("The machine was busy, so the last verdict may name another cause.");
   for (const [i, { text }] of blocks.filter(({ language }) => language === "text").entries()) {
     const shapes = printed[i].split("\n").map(shapeOf);
-    const shown = hasStalled ? text.replace(/(?<=^INCOMPLETE: ).*/, "…") : text;
+    const shown = wasBusy ? text.replace(/(?<=^INCOMPLETE: ).*/, "…") : text;
     const missing = shown.split("\n").filter((line) => !isAmong(shapes, line));
     assert.deepEqual(missing, [], printed[i]);
   }
