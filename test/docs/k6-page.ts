@@ -12,7 +12,7 @@ export function render(): string {
   const names = Object.keys(OPTIONS).toSorted();
   const applied = names.filter((name) => !OPTIONS[name]!.noEffect && !OPTIONS[name]!.refused);
   const ignored = names.filter((name) => OPTIONS[name]!.noEffect);
-   const reasons = ignored.map((name) => `- ${code(name)}: ${formatted(OPTIONS[name]!.noEffect!)}.`);
+  const reasons = ignored.map((name) => `- ${code(name)}: ${formatted(OPTIONS[name]!.noEffect!)}.`);
   return fillSections(FILE, {
     flags: flagTable([...RUN_FLAGS, ...GLOBAL_FLAGS]),
     options: `These options apply: ${listOf(applied.map(code))}.\n\nThese have no effect:\n\n${reasons.join("\n")}`,
