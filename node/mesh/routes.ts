@@ -73,19 +73,25 @@ export class Routes {
     const first = Math.floor(Math.random() * relays.length);
     const others = [...relays.slice(first), ...relays.slice(0, first)].filter(({ id }) => id !== this.#self);
     let denials = relays.length - others.length;
+    let reachable = relays.length;
     const errors: unknown[] = [];
     for (const relay of others) {
       try {
-        await this.connect(relay);
+        await this.connect(relay).catch((cause: unknown) => {
+          // A relay may have crashed together with the member, and must then not outvote the others.
+          reachable--;
+          throw cause;
+        });
         return await this.#dial(member, [`${publicAddressOf(relay)}/p2p/${relay.id}${CIRCUIT}`], DISTANT_TIMEOUT_MS);
       } catch (cause) {
         // libp2p gives this name to any status other than OK in a relay's response.
         if ((cause as Error).name === "InvalidMessageError") denials++;
         errors.push(cause);
       }
-      if (2 * denials > relays.length) break;
+      if (2 * denials > reachable) break;
     }
-    if (2 * denials >= relays.length) throw new NotAtRelaysError("the relays have no connection to the member");
+    if (denials > 0 && 2 * denials >= reachable)
+      throw new NotAtRelaysError("the relays have no connection to the member");
     // The errors are no cause, because a relay that is gone says nothing about the member.
     throw Object.assign(new Error("no relay reached the member"), { errors });
   }

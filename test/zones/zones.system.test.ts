@@ -20,8 +20,8 @@ const RATE = 1000;
 const CALM_S = 4;
 /** In the second run, an agent of each zone is killed in the first of these seconds, and the rest of asia in the next. */
 const [KILL_S, LOSS_S, END_S] = [5, 18, 24];
-/** Three of seven agents die at once, one of them behind NAT, whose takeover can need just over 8 s. */
-const TAKEOVER_S = 10;
+/** The delaying proxy accepts connections for a dead agent, so the bound is that for a silent one. */
+const TAKEOVER_S = 8;
 /** The next four bounds are those of the chaos tests. A later request counts as missing. */
 const ON_TIME_MS = 1000;
 /** At most this much of the agents' measured wait for a core is excused in a second. */
