@@ -135,7 +135,11 @@ describe("an agent with no trusted member left", () => {
   });
 
   it("takes a newer state from another newcomer, but only until it has reached a member or asked to join", () => {
-    for (const [link, hasAsked, view] of [["y", false, "2:abcd"], ["a", false, "1:abc"], ["y", true, "1:abc"]] as const) {
+    for (const [link, hasAsked, view] of [
+      ["y", false, "2:abcd"],
+      ["a", false, "1:abc"],
+      ["y", true, "1:abc"],
+    ] as const) {
       const x = outsider();
       const next = Chain.of(x.membership.agreement.chain.data())!;
       next.adopt(commitOf(next.current, change(next.current, "", "d")));
