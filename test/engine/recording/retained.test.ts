@@ -69,9 +69,15 @@ const HOLDERS = {
     const series = new Series();
     const run = { spec: { id: "run", plan }, control: { startAtMs: 0 } };
     const complete = (fromPoint, intervals) =>
-      series.complete(run, fromPoint, { intervals, isStale: false }, new Set(), (INTERVALS + 10) * WIDTH_MS);
+      series.complete(
+        run,
+        fromPoint,
+        { intervals, isStale: false, totals: {} },
+        new Set(),
+        (INTERVALS + 10) * WIDTH_MS,
+      );
     complete(0, intervalsOf(structuredClone(record(() => {}).snapshot(INTERVALS * WIDTH_MS, true).points)));
-    return () => complete(series.wanted("run").fromPoint, []);
+    return () => complete(series.wanted("run").fromPoint, []).intervals;
   },
 };
 
