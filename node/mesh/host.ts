@@ -15,6 +15,7 @@ import { createLibp2p } from "libp2p";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { PeerRecords } from "./peer-records.ts";
+import { withSafeWindowUpdates } from "./window-updates.ts";
 
 export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; parts: { components: unknown } }>;
 
@@ -55,6 +56,7 @@ const FORGET_MS = 10_000;
 const MAX_WINDOW_BYTES = 1024 * 1024;
 /** The read buffer holds the largest frame plus one flow-control window of data after it. */
 export const READ_BUFFER_BYTES = MAX_FRAME_BYTES + MAX_WINDOW_BYTES;
+const STREAM_OPTIONS = { maxReadBufferLength: READ_BUFFER_BYTES, maxStreamWindowSize: MAX_WINDOW_BYTES };
 /**
  * The limits for one gossipsub RPC. An agent's RPC has one message and a few recent message ids, whereas decoding
  * libp2p's default of 5000 of each costs 0.1 s.
@@ -118,9 +120,7 @@ export async function createHost(
     transports: [tcp({ dialOpts: DIAL_OPTIONS })],
     connectionEncrypters: [noise()],
     // A frame is buffered whole, and libp2p's default buffer of 4 MB would reset the stream for a larger frame.
-    streamMuxers: [
-      yamux({ streamOptions: { maxReadBufferLength: READ_BUFFER_BYTES, maxStreamWindowSize: MAX_WINDOW_BYTES } }),
-    ],
+    streamMuxers: [() => withSafeWindowUpdates(yamux({ streamOptions: STREAM_OPTIONS })())],
     ...(key === null ? {} : { connectionProtector: preSharedKey({ psk: key }) }),
     connectionManager: {
       inboundConnectionThreshold: UNBOUNDED_INBOUND,

@@ -1,6 +1,6 @@
-// Reduces the number of yamux window updates, and so of packets, on streams that carry small frames.
+// Changes how yamux sends window updates: fewer of them, and none that throws on a closed connection.
 
-import type { Stream } from "@libp2p/interface";
+import type { Stream, StreamMuxer, StreamMuxerFactory } from "@libp2p/interface";
 
 /** The internal fields of libp2p's yamux stream that this file relies on. */
 interface Windowed {
@@ -25,4 +25,33 @@ export function batchWindowUpdates(stream: Stream): boolean {
     if (windowed.recvWindowCapacity! <= windowed.recvWindow! / 2) update.call(windowed);
   };
   return true;
+}
+
+/** This is the frame type of a window update in yamux's specification. */
+const WINDOW_UPDATE = 1;
+
+interface Framing extends StreamMuxer {
+  sendFrame(header: { readonly type: number }, data?: unknown): boolean;
+}
+
+/**
+ * yamux opens a stream with a window update that it sends from a microtask. If the connection has just closed, nobody can
+ * catch that error, and it would end the agent. The stream's first write fails in any case.
+ */
+export function withSafeWindowUpdates(factory: StreamMuxerFactory): StreamMuxerFactory {
+  const create = factory.createStreamMuxer.bind(factory);
+  factory.createStreamMuxer = (connection) => {
+    const muxer = create(connection) as Framing;
+    const send = muxer.sendFrame.bind(muxer);
+    muxer.sendFrame = (header, data) => {
+      try {
+        return send(header, data);
+      } catch (cause) {
+        if (header.type === WINDOW_UPDATE && (cause as Error).name === "StreamStateError") return false;
+        throw cause;
+      }
+    };
+    return muxer;
+  };
+  return factory;
 }

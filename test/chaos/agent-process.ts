@@ -93,6 +93,8 @@ export class AgentProcess {
 
   /** Sends SIGKILL, so the agent cannot notify its peers. Resolves when the process has exited. */
   async kill(): Promise<void> {
+    if (this.#child.exitCode !== null)
+      throw new Error(`the agent on ${this.host.ip} had exited with ${this.#child.exitCode}`);
     const exited = once(this.#child, "exit");
     this.#child.kill("SIGKILL");
     await exited;

@@ -52,3 +52,12 @@ it("a stream without the expected internals is left unchanged", () => {
   assert.equal(batchWindowUpdates(stream), false);
   assert.deepEqual(stream, { sendWindowUpdate: "?" });
 });
+
+it("a stream that is opened as its connection closes fails without an uncaught exception", async (t) => {
+  const [server, client] = await Promise.all([createHost(["/ip4/127.0.0.1/tcp/0"], null), createHost([], null)]);
+  t.after(() => Promise.all([client.stop(), server.stop()]));
+  const connection = await client.dial(server.getMultiaddrs());
+  // The encrypted stream below the muxer closes before the connection hears of it.
+  connection.muxer.maConn.writeStatus = "closed";
+  await assert.rejects(connection.newStream(PROTOCOL));
+});
