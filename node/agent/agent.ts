@@ -524,6 +524,11 @@ export class Agent {
     return this.#shell.machine.hasQuorum();
   }
 
+  /** Returns the factor by which this agent stretches its timeouts because members are or just were short of CPU. */
+  pace(): number {
+    return this.#shell.pace();
+  }
+
   /** Returns the runs that this agent knows, newest first. */
   runs(): RunView[] {
     const now = this.#clock.nowMs();

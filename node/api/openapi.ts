@@ -71,6 +71,10 @@ const MEMBER = {
 const SWARM = shape("Information about the swarm", {
   self: TEXT,
   quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },
+  slowedBy: {
+    type: "number",
+    description: "The factor on all timeouts, present while a shortage of CPU slows the swarm",
+  },
   view: shape("The membership view that the agents have agreed on", { members: NUMBER }),
   members: list(shape("An agent", MEMBER)),
 });

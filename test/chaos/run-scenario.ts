@@ -6,6 +6,7 @@ import { Firewall } from "../support/nftables.ts";
 import type { StallDetector } from "../support/stall-detector.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { lastAfter, type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
+import { untilFullPace } from "./full-pace.ts";
 import type { Hit, NginxTarget } from "./nginx-log.ts";
 import type { Fault, Phase, Scenario } from "./scenarios.ts";
 import { Starvation } from "./starvation.ts";
@@ -101,6 +102,7 @@ class ScenarioRunner {
       // The plan is published to the agent that is killed first, to show that the run does not depend on that agent.
       const run = await this.#swarm.publish(this.#swarm.agents.at(-1)!, this.#testbed.rate);
       await untilFull(this.#testbed, run);
+      await untilFullPace(() => this.#swarm.agents[0]!.request("GET", "/api/v1/members"));
       const records: PhaseRecord[] = [];
       for (const phase of scenario.phases) records.push(await this.#runPhase(phase));
       if (this.#stop === null) await this.#stopRun(this.#swarm.agents);

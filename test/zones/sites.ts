@@ -114,13 +114,13 @@ export class Sites {
 
   /** Returns the members that each agent lists. */
   views(): Promise<{ state: string; share: number }[][]> {
+    return Promise.all(this.agents.map(async (agent) => (await this.askForMembers(agent)).members));
+  }
+
+  async askForMembers({ zone, apiPort: port } = this.agents[0]!) {
     const path = "/api/v1/members";
-    return Promise.all(
-      this.agents.map(async ({ zone, apiPort: port }) => {
-        const request = get({ host: this.#hostOf(zone).ip, port, path, headers: { host: "127.0.0.1" }, agent: false });
-        return JSON.parse(await text((await once(request, "response"))[0])).members;
-      }),
-    );
+    const request = get({ host: this.#hostOf(zone).ip, port, path, headers: { host: "127.0.0.1" }, agent: false });
+    return JSON.parse(await text((await once(request, "response"))[0]));
   }
 
   /** Runs `loadswarm publish` beside the last agent of eu. */

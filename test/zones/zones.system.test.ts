@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { twice } from "../chaos/figures.ts";
+import { untilFullPace } from "../chaos/full-pace.ts";
 import { NginxTarget } from "../chaos/nginx-log.ts";
 import { longestStall } from "../chaos/run-scenario.ts";
 import { Starvation } from "../chaos/starvation.ts";
@@ -77,6 +78,7 @@ async function measure(): Promise<void> {
   const thresholds = ZONES.map((zone) => [`http_req_duration{zone:${zone}}`, [`med<${DELAY_MS - JITTER_MS}`]]);
   const running = run("calm", CALM_S, Object.fromEntries(thresholds));
   [calm, states] = await Promise.all([running, statesUntil(running)]);
+  await untilFullPace(() => sites.askForMembers());
   testbed.target.clearLog();
   [troubled] = await Promise.all([run("troubled", END_S), killDuringRun()]);
   await sites.kill();
