@@ -186,11 +186,11 @@ export function otherSite(): void {
   step("shares a run by zone with an agent outside the cluster, which joins through a node's host port", async () => {
     const { cluster } = bed;
     const flags = `--agents 1 --zone inside --mesh node --mesh-from ${ADDRESS}/32 --allow-target ${ADDRESS}`;
-    const printed = await cluster.run(`loadswarm up k8s://loadswarm --image ${IMAGE} ${SMALL} ${flags}`);
+    const printed = await cluster.run(`loadswarm up k8s://sites --image ${IMAGE} ${SMALL} ${flags}`);
     const [, join] = /--join (10\.99\.0\.1\d:7400) --keys-from test\n/.exec(printed) ?? assert.fail(printed);
     // The agent ends with the cluster.
     await cluster.run(`umask 077
-      kubectl -n loadswarm get secret loadswarm-swarm-key -o 'jsonpath={.data.swarm\\.key}' | base64 -d >outside.key
+      kubectl -n sites get secret loadswarm-swarm-key -o 'jsonpath={.data.swarm\\.key}' | base64 -d >outside.key
       setsid --fork loadswarm agent --zone outside --listen ${ADDRESS}:7400 --advertise none --join ${join} \\
         --workers 1 --swarm-key outside.key --allow-target ${ADDRESS} &>../logs/outside.log`);
     await cluster.until("both agents have a share", async () => {
@@ -198,7 +198,7 @@ export function otherSite(): void {
       return /inside +alive\D+[\d.]+ +[1-9]/.test(stdout) && /outside +alive\D+[\d.]+ +[1-9]/.test(stdout);
     });
     const load = `'${bed.target.url}/hit?run=sites&k=0' --rate 20 --duration 5s --zones inside=3,outside=1`;
-    const { code, stdout, summary, hits } = await bed.follow(`loadswarm publish ${load} --to k8s://loadswarm`, "sites");
+    const { code, stdout, summary, hits } = await bed.follow(`loadswarm publish ${load} --to k8s://sites`, "sites");
     const outside = hits.filter(({ from }) => from === ADDRESS).length;
     assert.deepEqual([code, hits.length, summary.zones?.["outside"]?.requests.total], [0, 100, outside], stdout);
     assert.ok(Math.abs(outside - 25) <= 3, stdout);
