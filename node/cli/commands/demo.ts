@@ -72,6 +72,7 @@ async function runDemo(
     path: "/api/v1/runs",
     headers: { "content-type": "application/json" },
     body: demo.demoPlan(target.url),
+    isGathered: true,
   });
   if (typeof run !== "string" || typeof startsAt !== "string") {
     throw new LoadswarmError("INTERNAL", "the agent accepted the plan but returned no start time", "");
