@@ -30,7 +30,8 @@ export default function () {
     missing: [missing.status, missing.status_text, missing.error, missing.error_code],
     broken: http.get(`${BASE}/status/503`).error_code,
     timings: Object.keys(timings).sort(),
-    waited: timings.waiting >= 45,
+    // A thread that loses its core just after the write counts a part of the wait as sending.
+    waited: timings.waiting > 0 && timings.sending + timings.waiting >= 45,
     durationIsSum: Math.abs(timings.duration - timings.sending - timings.waiting - timings.receiving) < 0.01,
     serialised: JSON.parse(JSON.stringify(r)).body,
   });
