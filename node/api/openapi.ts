@@ -73,7 +73,7 @@ const SWARM = shape("Information about the swarm", {
   quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },
   slowedBy: {
     type: "number",
-    description: "The factor on all timeouts, present while a shortage of CPU slows the swarm",
+    description: "The factor on all timeouts, which is above 1 while a shortage of CPU slows the swarm",
   },
   view: shape("The membership view that the agents have agreed on", { members: NUMBER }),
   members: list(shape("An agent", MEMBER)),

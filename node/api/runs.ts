@@ -70,11 +70,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     { schema: { summary: "List the swarm's members and their shares of the load, and say whether there is a quorum" } },
     async () => {
       const members = agent().members();
-      const slowed = agent().pace() > 1 && { slowedBy: agent().pace() };
       return {
         self: agent().member,
         quorum: agent().hasQuorum(),
-        ...slowed,
+        slowedBy: agent().pace(),
         view: { members: members.length },
         members,
       };
