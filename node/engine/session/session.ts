@@ -5,6 +5,7 @@ import type { ErrorKind } from "../../metrics/results.ts";
 import { CookieJar } from "../../protocols/http/cookies.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Cookies, Exchange, PreparedRequest } from "../base/driver.ts";
+import { pulse } from "../base/pulse.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
@@ -63,6 +64,7 @@ export class Session implements CallOwner {
     this.#intendedMs = intendedMs ?? Number.NaN;
     this.#isFirstRequest = true;
     this.#cookies = null;
+    pulse();
     arena.started(scenario, intervalOf(startMs), intendedMs === null ? null : startMs - intendedMs);
   }
 
@@ -76,6 +78,7 @@ export class Session implements CallOwner {
   /** Notes that the VU thinks for a while, so that its next request is not taken for the start of the iteration. */
   think(durationMs: number): void {
     this.#isFirstRequest = false;
+    pulse();
     this.context.observer?.onThink(durationMs);
   }
 
@@ -93,6 +96,8 @@ export class Session implements CallOwner {
     const isFirst = this.#isFirstRequest;
     this.#isFirstRequest = false;
     const call = this.#idleCall();
+    // An endless loop that sends without waiting finds the first call busy.
+    if (call === this.#calls[0]) pulse();
     call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
     if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);
     else this.context.gate.wait(call);
@@ -110,6 +115,7 @@ export class Session implements CallOwner {
 
   /** Counts the iteration as completed. All of its calls must have ended. */
   complete(endMs: number): void {
+    pulse();
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }

@@ -7,6 +7,7 @@ import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
+import { pulse, pulseInto } from "../base/pulse.ts";
 import { NO_INPUTS } from "../base/resources.ts";
 import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
@@ -48,14 +49,15 @@ const [warmups] = await Promise.all([
   runsScripts ? null : warmUpClient(),
 ]);
 const settings: WorkerSettings = settingsPort === undefined ? workerData : (await once(settingsPort, "message"))[0];
-const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } = settings;
+const { clockBaseMs, clock: memory, guard, connections, index, alarms } = settings;
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
 
-const pulses = new Int32Array(pulse);
-setInterval(() => pulses[0]!++, PULSE_MS).unref();
+const pulses = new Int32Array(settings.pulse);
+pulseInto(pulses);
+setInterval(pulse, PULSE_MS).unref();
 
 const notify = (notice: Notice): void => port.postMessage(notice);
 const onReleased = (message: LateMessage): void => port.postMessage(message satisfies FromWorker);
@@ -135,7 +137,7 @@ function finish(run: RunLoad): void {
 function whileLoading(load: () => void): void {
   pulses[IS_LOADING] = 1;
   load();
-  pulses[0]!++;
+  pulse();
   pulses[IS_LOADING] = 0;
 }
 

@@ -45,6 +45,17 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     });
   }
 
+  it("does not take many VUs that each compute for a while for an endless loop", async () => {
+    await using target = await startTarget();
+    await using run = await prepared(
+      await planOfScript(`${IMPORTS} export const options = { vus: 16, iterations: 16 };
+        export default function () { for (const end = Date.now() + 500; Date.now() < end; ); http.get("${target.url}/"); }`),
+    );
+    run.start();
+    const { completed, interrupted } = (await run.done).totals.scenarios[0];
+    assert.deepEqual([target.seen.length, completed, interrupted], [16, 16, 0], run.lines.join("\n"));
+  });
+
   it("continues after its process is killed, keeps its counts, and repeats no fixed iteration", async () => {
     await using target = await startTarget();
     await using run = await prepared(

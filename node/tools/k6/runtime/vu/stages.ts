@@ -2,6 +2,8 @@
 // scripts, and then writes all their next requests. Doing the three in turn for each VU keeps none of the code in the
 // processor's caches. A request is still timed from its own write to its own read.
 
+import { pulse } from "../../../../engine/base/pulse.ts";
+
 /** A piece of work of a VU. It is dropped if the VU's run has ended before its turn. */
 export interface Staged {
   readonly isStale: boolean;
@@ -21,6 +23,7 @@ export function resumeInStage(work: Staged): void {
 }
 
 export function startInStage(work: Staged): void {
+  pulse();
   if (starting === null) work.start();
   else starting.push(work);
 }
