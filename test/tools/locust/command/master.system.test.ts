@@ -78,6 +78,22 @@ def _(environment, **_rest):
         environment.runner.send_message("bye")
 ${userWith('runner.send_message("ask"); self.client.get(f"/ticket/{tickets.get()}"); self.client.get("/" + accounts.pop().decode())')}`,
 
+  // The master's `init` waits for its workers, and then takes longer than the run.
+  "prepares.py": `${HEAD}
+import time
+pages = []
+
+@events.init.add_listener
+def _(environment, runner, **_rest):
+    if isinstance(runner, MasterRunner):
+        while len(runner.clients.ready) < environment.parsed_options.expect_workers:
+            time.sleep(0.1)
+        time.sleep(5)
+        runner.send_message("page", "/prepared")
+    else:
+        runner.register_message("page", lambda msg, **_: pages.append(msg.data))
+${userWith("self.client.get(pages[0])")}`,
+
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),
   "lasting.py": HEAD + userWith('self.client.get(f"/w/{runner.worker_index}/{os.getpid()}")', 0.2),
   "listens.py": `${HEAD}events.test_start.add_listener(lambda **_: None)\n${userWith('self.client.get("/")')}`,
@@ -111,6 +127,11 @@ describe("with --processes 2", { skip: LOCUST_2.skip }, () => {
   it("moves the user of a worker that quits, and ends with the last worker", async () => {
     const { result, stderr } = await outcome(ours, locust("quits.py -u 1 --processes 2"));
     assert.deepEqual(result, { code: 0, received: ["GET /0", "GET /1"] }, stderr);
+  });
+
+  it("starts the run time only when the master's listeners of init have ended", async () => {
+    const { result, stderr } = await outcome(ours, locust("prepares.py -u 2 -t 4 --processes 2"));
+    assert.deepEqual(result, { code: 0, received: ["GET /prepared", "GET /prepared"] }, stderr);
   });
 
   it("reports to the master with Locust 1.1", LOCUST_1, async () => {

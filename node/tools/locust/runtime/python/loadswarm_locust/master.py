@@ -140,7 +140,9 @@ class Master(Swarm):
         """Returns False for a message that is Locust's to handle."""
         worker.heard_at = time.monotonic()
         kind, data = message.type, message.data
-        if kind == protocol.BEGIN:
+        if kind == protocol.LOADED:
+            self._spawn(self._release_worker, message.node_id)
+        elif kind == protocol.BEGIN:
             worker.stripe = data["stripe"]
             if self._starting is None:
                 self._starting = self._spawn(self._start, data["target"])
@@ -180,6 +182,10 @@ class Master(Swarm):
         if source and (stripes := self._stripes()):
             self._deals.append([source, stripes])
             self._tell_all(protocol.DEALS, self._deals)
+
+    def _release_worker(self, client_id: str) -> None:
+        self._is_initialised.wait()
+        self._tell(client_id, protocol.INITIALISED, True)
 
     def _start(self, target: int) -> None:
         runner, environment = self.runner, self.runner.environment

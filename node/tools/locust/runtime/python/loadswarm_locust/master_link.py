@@ -128,7 +128,7 @@ class MasterLink:
                 self.on_deals()
             elif message.type == protocol.TARGET:
                 self.on_target(message.data)
-            elif message.type in (protocol.START, protocol.FINISH):
+            elif message.type in (protocol.INITIALISED, protocol.START, protocol.FINISH):
                 self._replies[message.type] = message.data
                 self._changed.set()
             elif message.type != "ack":

@@ -1,8 +1,9 @@
 """What the master and its workers send each other: Locust's own messages, and those below, which pace a run.
 
-A worker says HELLO and gets WELCOME with its index. When the run begins it says BEGIN with its stripe, and gets START
-once the master has fired `test_start`. At the end it says ENDING, stops its users, says STOPPED, and gets FINISH once
-the master has fired `test_stop`. No message starts or stops a user after START, so the load outlives the master.
+A worker says HELLO and gets WELCOME with its index. It says LOADED after its own `init`, and gets INITIALISED after
+the master's. When the run begins it says BEGIN with its stripe, and gets START once the master has fired `test_start`.
+At the end it says ENDING, stops its users, says STOPPED, and gets FINISH once the master has fired `test_stop`. No
+message starts or stops a user after START, so the load outlives the master.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import Any
 from locust.rpc import Message
 
 HELLO, WELCOME = "loadswarm:hello", "loadswarm:welcome"
+LOADED, INITIALISED = "loadswarm:loaded", "loadswarm:initialised"
 BEGIN, START = "loadswarm:begin", "loadswarm:start"
 ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:finish"
 #: A worker says that a ramp is over, that its stripe has changed, or that others must run its users.

@@ -30,6 +30,8 @@ class AgentWorker(AgentRunner):
         link.on_target = lambda change: pipe.send({"kind": "target", **change})
 
     def run(self, hosts: list[str]) -> None:
+        # The run time starts when the workers are ready, and in Locust it does not include the master's `init`.
+        self._link.ask(protocol.LOADED, None, protocol.INITIALISED)
         self._link.stop_reading()
         super().run(hosts)
 
