@@ -25,7 +25,9 @@ def bound_keys(stats: Any) -> None:
         return (method, name) if has_room else (OTHER, OTHER)
 
     def request(method: Any, name: Any, *rest: Any, **options: Any) -> None:
-        log_request(*kept(method, name), *rest, **options)
+        if len(stats.entries) >= MAX_NAMES:
+            method, name = kept(method, name)
+        log_request(method, name, *rest, **options)
 
     def failure(method: Any, name: Any, error: Any) -> None:
         method, name = kept(method, name)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import importlib.machinery
 import importlib.util
 import inspect
@@ -16,6 +17,9 @@ from types import ModuleType
 from typing import Any, Callable
 
 MIN_LOCUST_VERSION = (1, 1)
+#: Python collects garbage once it has this many more objects. Its own 700 are less than a few dozen requests in flight
+#: hold, so it would keep searching those. With more, garbage that is in cycles would wait longer.
+YOUNG_OBJECTS = 5000
 
 
 class LoadError(Exception):
@@ -41,6 +45,9 @@ class Loaded:
 
 def import_locust() -> Any:
     """Imports Locust, which patches the standard library and must therefore come before the user's modules."""
+    is_first = "locust" not in sys.modules
+    if is_first:
+        gc.disable()
     # What Locust's own imports warn about is nothing that the user can change, and every process would repeat it.
     show, warnings.showwarning = warnings.showwarning, lambda *_, **__: None
     try:
@@ -52,6 +59,11 @@ def import_locust() -> Any:
         raise LoadError(f"the Python {sys.executable} {problem}", hint) from None
     finally:
         warnings.showwarning = show
+        if is_first:
+            # Hundreds of modules stay for good, so neither their loading nor the exit need search them for garbage.
+            gc.freeze()
+            gc.set_threshold(YOUNG_OBJECTS)
+            gc.enable()
     version = str(getattr(locust, "__version__", "0.0"))
     if tuple(int(part) for part in version.split(".")[:2] if part.isdigit()) < MIN_LOCUST_VERSION:
         raise LoadError(f"the Python {sys.executable} has Locust {version}", "Install Locust 1.1 or later.")

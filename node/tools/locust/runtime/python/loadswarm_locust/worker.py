@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 from contextlib import suppress
 
 from . import pipe
@@ -27,10 +26,7 @@ def main() -> None:
     with suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
         file.write("1000")
     try:
-        # Collecting garbage while hundreds of modules load would only delay the start.
-        gc.disable()
         import_locust()
-        gc.enable()
         from .guard import Guard
         from .master_link import MasterLink
         from .results import Results
