@@ -37,7 +37,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   growth      Compare the cost at the usual size and at ten times as many VUs, steps, series, bytes and seconds.
               --only vus,steps,series,size,duration
   memory [h1|h2|script|locust]  Measure how resident memory grows at a constant rate, for all four side by side.
-              --rate 20000  --seconds 1500
+              --rate 2000 (Locust gets a quarter)  --seconds 1500
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
   swarm       Measure what real agents cost while they form a swarm, are idle and run a plan, and judge the run by
@@ -80,7 +80,7 @@ const { values, positionals } = parseArgs({
     tools: { type: "string" },
     rounds: { type: "string" },
     seconds: { type: "string" },
-    rate: { type: "string", default: "20000" },
+    rate: { type: "string" },
     precision: { type: "string", default: "normal" },
     json: { type: "string" },
     script: { type: "string" },

@@ -17,8 +17,10 @@ const MEASURED_SHARE = 15 / 25;
 const MAX_MB_PER_MINUTE = 0.2;
 
 const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
-/** One Python process holds this rate on a part of a core. */
-const MAX_LOCUST_RATE = 1000;
+/** All four loads together then take less than one core. */
+const RATE = 2000;
+/** A request costs Locust so much more that it gets only this part of the rate. */
+const LOCUST_SHARE = 1 / 4;
 const LOCUST_USERS = 100;
 const LOCUST_GRACE_SECONDS = 60;
 
@@ -64,11 +66,11 @@ interface Sample {
 export async function runMemory(name: string, flags: SteadyFlags): Promise<boolean> {
   const all = Object.keys(LOADS);
   if (name !== "all" && !all.includes(name)) throw new Error(`memory: ${name} is not one of ${all.join(", ")}`);
-  const asked = steadyOf(flags, SECONDS);
+  const asked = steadyOf(flags, SECONDS, RATE);
   const [minutes, measured] = [1, MEASURED_SHARE].map((share) => Number(((share * asked.seconds) / 60).toFixed(1)));
   console.log(`The limit is ${MAX_MB_PER_MINUTE} MB/min in the last ${measured} of ${minutes} minutes.`);
   const results = (name === "all" ? all : [name]).map((one) =>
-    isLevel(one, one === "locust" ? { ...asked, rate: Math.min(asked.rate, MAX_LOCUST_RATE) } : asked).catch(
+    isLevel(one, one === "locust" ? { ...asked, rate: asked.rate * LOCUST_SHARE } : asked).catch(
       (error: Error) => (console.log(`${one} failed: ${error.message}`), false),
     ),
   );

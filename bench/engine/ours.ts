@@ -28,13 +28,14 @@ export interface OursOptions extends Listener {
 
 /** These are the flags of a constant-rate benchmark, as text from the command line. */
 export interface SteadyFlags {
-  readonly rate: string;
+  readonly rate?: string;
   readonly seconds?: string;
   readonly precision: string;
 }
 
-export function steadyOf({ rate, seconds, precision }: SteadyFlags, usualSeconds: number): Omit<Steady, "url"> {
-  return { rate: positive(rate, "--rate"), seconds: positive(seconds ?? String(usualSeconds), "--seconds"), precision };
+export function steadyOf(flags: SteadyFlags, usualSeconds: number, usualRate = 20_000): Omit<Steady, "url"> {
+  const { rate = String(usualRate), seconds = String(usualSeconds), precision } = flags;
+  return { rate: positive(rate, "--rate"), seconds: positive(seconds, "--seconds"), precision };
 }
 
 export interface Result {

@@ -56,7 +56,7 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
       `${jobs.length} runs of ${choice.seconds} s, about ${Math.ceil((jobs.length * (choice.seconds + AROUND_SECONDS)) / 60)} minutes`,
     );
     for (const [done, { round, workload, candidate }] of jobs.entries()) {
-      const seconds = choice.seconds * (DESCRIPTIONS[workload].timeFactor ?? 1);
+      const seconds = choice.seconds * (candidate.tool.needsNoWarmUp ? 1 : (DESCRIPTIONS[workload].timeFactor ?? 1));
       const sample = await once(
         candidate,
         { round, workload, seconds, givenScript: choice.givenScript },
@@ -164,6 +164,7 @@ async function once(
     workload,
     tool: tool.name,
     requests,
+    seconds,
     wallSeconds,
     userSeconds,
     systemSeconds,

@@ -7,7 +7,7 @@ export interface Cost {
   /** The CPU times include the child processes that the command waited for. */
   readonly userSeconds: number;
   readonly systemSeconds: number;
-  /** This is the sum of each process's peak resident memory, sampled four times a second. */
+  /** This is the largest sample of the resident memory of all processes together. */
   readonly peakMB: number;
   readonly exitCode: number | null;
   /** This is the last part of what the command printed. */
@@ -20,7 +20,7 @@ export interface Command {
   readonly cwd: string;
 }
 
-const SAMPLES_PER_SECOND = 4;
+const SAMPLES_PER_SECOND = 10;
 /** This is the unit of the times in /proc on every Linux. */
 const TICKS_PER_SECOND = 100;
 const MAX_OUTPUT_CHARACTERS = 2000;
@@ -56,11 +56,12 @@ export async function measure(
     output = (output + text).slice(-MAX_OUTPUT_CHARACTERS);
     onText?.(text);
   });
-  const peaks = new Map<number, number>();
+  let peakMB = 0;
   let samples = 0;
   const sampler = setInterval(() => {
-    const residentKB = sampleMemory(child.pid!, peaks);
-    if (++samples % SAMPLES_PER_SECOND === 0) onMemory?.(residentKB / 1024);
+    const residentMB = residentMBBelow(child.pid!);
+    peakMB = Math.max(peakMB, residentMB);
+    if (++samples % SAMPLES_PER_SECOND === 0) onMemory?.(residentMB);
   }, 1000 / SAMPLES_PER_SECOND);
   const late = setTimeout(() => process.kill(-child.pid!, "SIGKILL"), timeoutMs);
   const exitCode = await new Promise<number | null>((resolve, reject) => {
@@ -70,29 +71,32 @@ export async function measure(
   clearInterval(sampler);
   clearTimeout(late);
   const [, user, system] = /cpu ([\d.]+) ([\d.]+)/.exec(times) ?? [];
-  const peakKB = [...peaks.values()].reduce((sum, peak) => sum + peak, 0);
   return {
     userSeconds: Number(user ?? NaN),
     systemSeconds: Number(system ?? NaN),
-    peakMB: peakKB / 1024,
+    peakMB,
     exitCode,
     output,
   };
 }
 
 /**
- * Records the peak memory of every descendant of a process and returns their current resident memory in kB. The parent
- * is left out because it is only the measuring shell.
+ * Returns the resident memory of all descendants of a process, which is itself only the measuring shell. Processes of one
+ * program share the pages of its files, so those count once.
  */
-function sampleMemory(parent: number, peaks: Map<number, number>): number {
-  let residentKB = 0;
-  for (const pid of childrenOf(parent)) {
+function residentMBBelow(parent: number): number {
+  let ownKB = 0;
+  const sharedKB = new Map<string, number>();
+  const pids = childrenOf(parent);
+  for (const pid of pids) {
+    pids.push(...childrenOf(pid));
     const status = readIf(`/proc/${pid}/status`);
-    const peak = /^VmHWM:\s+(\d+) kB/m.exec(status);
-    if (peak !== null) peaks.set(pid, Number(peak[1]));
-    residentKB += Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) + sampleMemory(pid, peaks);
+    const kBOf = (field: string): number => Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(status)?.[1] ?? 0);
+    const [program = ""] = readIf(`/proc/${pid}/cmdline`).split("\0");
+    ownKB += kBOf("RssAnon") + kBOf("RssShmem");
+    sharedKB.set(program, Math.max(sharedKB.get(program) ?? 0, kBOf("RssFile")));
   }
-  return residentKB;
+  return sharedKB.values().reduce((sum, kB) => sum + kB, ownKB) / 1024;
 }
 
 function cpuSecondsBelow(parent: number): number {

@@ -1,7 +1,7 @@
 // Defines the JSON result of a comparison and computes the figures that follow from it.
 
 import type { Pacing } from "./pacing.ts";
-import { DESCRIPTIONS, type Workload } from "./workloads.ts";
+import type { Workload } from "./workloads.ts";
 
 export interface Sample {
   readonly round: number;
@@ -9,6 +9,8 @@ export interface Sample {
   readonly tool: string;
   /** The target counted this many requests. */
   readonly requests: number;
+  /** The tool was asked to send for this long. */
+  readonly seconds: number;
   readonly wallSeconds: number;
   readonly userSeconds: number;
   readonly systemSeconds: number;
@@ -76,7 +78,7 @@ function steadyOf({ steadyPerCpuSecond }: Sample): number {
 }
 
 /** Returns the figures of one workload, with loadswarm first and the other tools from cheapest to most expensive. */
-export function figuresOf({ samples, settings }: Comparison, workload: Workload): Figure[] {
+export function figuresOf({ samples }: Comparison, workload: Workload): Figure[] {
   const own = new Map(
     samples.filter((one) => one.workload === workload && one.tool === OURS).map((one) => [one.round, one]),
   );
@@ -97,7 +99,7 @@ export function figuresOf({ samples, settings }: Comparison, workload: Workload)
       steadyRatio: tool === OURS ? Number.NaN : median(ratiosOf(steadyOf)),
       userMicros: of((one) => (one.userSeconds * 1e6) / one.requests),
       systemMicros: of((one) => (one.systemSeconds * 1e6) / one.requests),
-      perSecond: of((one) => one.requests / (settings.seconds * (DESCRIPTIONS[workload].timeFactor ?? 1))),
+      perSecond: of((one) => one.requests / one.seconds),
       peakMB: of((one) => one.peakMB),
       pacing: paced.length === 0 ? null : medianPacing(paced),
       rounds: all.length,

@@ -7,6 +7,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { installedCommand } from "../installed.ts";
 import { writeArtilleryFile } from "./artillery-file.ts";
+import { CATALOG_PATH } from "./bodies.ts";
 import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, RECORDED_VUS, write } from "./scripts.ts";
@@ -27,6 +28,8 @@ export interface Tool {
   readonly rate?: number;
   /** These texts name the parts of a workload that the tool does not support. */
   readonly without?: Readonly<Partial<Record<Workload, string>>>;
+  /** If true, the tool runs for the usual time in the longer workloads too. */
+  readonly needsNoWarmUp?: boolean;
   command(task: Task): readonly string[];
   env?(task: Task): Readonly<Record<string, string>>;
   readonly versionArgs?: readonly string[];
@@ -55,6 +58,14 @@ function locustArguments(task: Task): string[] {
   return ["-f", file, "--headless", "--only-summary", "-u", C, "-r", C, "-t", `${task.seconds}s`, "-H", origin];
 }
 
+/** wrk is the ceiling of every workload: it gets the same responses on as many connections, by HTTP/1.1, and checks nothing. */
+function wrkArguments({ workload, url, seconds, target }: Task): string[] {
+  const isRecorded = ["script-long", "script-failing", "script-given"].includes(workload);
+  const path = isRecorded ? "/api/movies" : workload === "json" ? CATALOG_PATH : "/";
+  const base = workload === "h2" ? target.urls.tls : url;
+  return ["-t1", `-c${isRecorded ? RECORDED_VUS : C}`, `-d${seconds}s`, base + path];
+}
+
 /** Both tools must run in the same Python. */
 function pythonOfLocust(): string {
   const locust = findTool({ binary: "locust" });
@@ -81,10 +92,10 @@ const PEERS: readonly Tool[] = [
   {
     name: "wrk",
     binary: "wrk",
-    workloads: ["bare", "tls", "flow", "open"],
+    workloads: WORKLOADS,
     rate: 0,
-    without: { flow: "a bare GET", open: "closed loop, no template, no check" },
-    command: ({ url, seconds }) => ["-t1", `-c${C}`, `-d${seconds}s`, `${url}/`],
+    needsNoWarmUp: true,
+    command: wrkArguments,
     versionArgs: ["-v"],
   },
   {

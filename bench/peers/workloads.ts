@@ -32,10 +32,10 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   bare: {
     title: "Bare GET",
     port: "plain",
-    goals: { wrk: 0.9, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },
+    goals: { wrk: 0.88, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },
   },
   tls: { title: "Bare GET over TLS", port: "tls", goals: { wrk: 0.85 } },
-  flow: { title: "Three steps with a capture, a JSON body and checks", port: "plain", goals: { k6: 8, wrk: 0.6 } },
+  flow: { title: "Three steps with a capture, a JSON body and checks", port: "plain", goals: { k6: 8, wrk: 0.7 } },
   json: { title: "A JSON path check on a response of 17 kB", port: "plain", goals: { k6: 8, "k6-selector": 8 } },
   open: {
     title: "Open loop with a template and a check",
@@ -48,17 +48,17 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   "script-long": {
     title: "Our imitation of a stranger's k6 script with 550 requests",
     port: "plain",
-    goals: { k6: 10 },
+    goals: { k6: 5.5 },
     timeFactor: 2,
   },
   "script-failing": {
     title: "The same while the target responds with 503",
     port: "failing",
-    goals: { k6: 8 },
+    goals: { k6: 5.5 },
     timeFactor: 2,
   },
-  "script-given": { title: "A stranger's k6 script", port: "plain", goals: { k6: 8 }, timeFactor: 2 },
-  locustfile: { title: "Our locustfile with FastHttpUser", port: "plain", goals: { locust: 0.9 } },
+  "script-given": { title: "A stranger's k6 script", port: "plain", goals: { k6: 5.5 }, timeFactor: 2 },
+  locustfile: { title: "Our locustfile with FastHttpUser", port: "plain", goals: { locust: 0.97 } },
   "artillery-file": { title: "Our Artillery file with a processor", port: "plain", goals: { artillery: 5 } },
 };
 

@@ -42,6 +42,7 @@ const sample = (round: number, tool: string, perCpu: number): Sample => ({
   tool,
   workload: "bare",
   requests: perCpu * 2,
+  seconds: 10,
   wallSeconds: 10,
   userSeconds: 0.5,
   systemSeconds: 1.5,
