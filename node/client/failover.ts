@@ -69,7 +69,10 @@ export class FailoverClient {
   async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
     const sinceMs = performance.now();
     for (let round = 0; ; round++) {
-      const outcome = await this.#round((endpoint) => call(endpoint, request), isWorthAnotherAgent);
+      // Agents that are short of CPU may all be late, so those of a later round share the time that is left.
+      const leftMs = round === 0 ? 0 : sinceMs + giveUpMs - performance.now();
+      const patient = { ...request, patienceMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
+      const outcome = await this.#round((endpoint) => call(endpoint, patient), isWorthAnotherAgent);
       if ("response" in outcome) {
         await this.#refreshAgents();
         return outcome.response;

@@ -1,0 +1,26 @@
+// Tests that the client keeps an agent that is late, as one that is short of CPU is, if it knows no other.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { describe, it } from "node:test";
+import { FailoverClient } from "../../node/client/failover.ts";
+
+describe("an agent that needs more than the usual timeout for everything", { concurrency: 2 }, () => {
+  for (const [what, more] of [
+    ["a request", {}],
+    ["a request for which it queries its swarm", { isGathered: true }],
+  ]) {
+    it(`still serves ${what}`, async (t) => {
+      let delayMs = 0;
+      const server = createServer((_, response) => setTimeout(() => response.end('{"ok":true}'), delayMs).unref());
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      t.after(() => server.close().closeAllConnections());
+      const client = new FailoverClient([`http://127.0.0.1:${server.address().port}`], { token: "t" });
+      const request = { method: "GET", path: "/api/v1/runs", ...more };
+      await client.call(request);
+      delayMs = 4500;
+      assert.deepEqual(await client.call(request), { ok: true });
+    });
+  }
+});
