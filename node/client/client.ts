@@ -105,7 +105,7 @@ export interface Call {
   /** The client waits this long, and probes only over a second route, because an upload may crowd probes out. */
   readonly timeoutMs?: number;
   /** The agent has this long to respond to the request or to a probe, if that is more than usual. */
-  readonly patienceMs?: number;
+  readonly responseTimeoutMs?: number;
 }
 
 export interface RawResponse {
@@ -116,9 +116,9 @@ export interface RawResponse {
 
 /** Sends a request to an agent and returns the whole response, whatever its status. @throws SilenceError */
 export async function exchange(endpoint: Endpoint, request: Call): Promise<RawResponse> {
-  const patienceMs = Math.max(TIMEOUT_MS, request.patienceMs ?? 0);
-  const { method, path, body, headers = {}, timeoutMs = patienceMs } = request;
-  const timeout = timeoutOf(endpoint, request, patienceMs);
+  const responseTimeoutMs = Math.max(TIMEOUT_MS, request.responseTimeoutMs ?? 0);
+  const { method, path, body, headers = {}, timeoutMs = responseTimeoutMs } = request;
+  const timeout = timeoutOf(endpoint, request, responseTimeoutMs);
   try {
     const response = await fetchFrom(endpoint, path, {
       method,
@@ -138,11 +138,11 @@ export async function exchange(endpoint: Endpoint, request: Call): Promise<RawRe
   }
 }
 
-function timeoutOf(endpoint: Endpoint, { isGathered, timeoutMs }: Call, patienceMs: number): Timeout {
-  if (isGathered) return whileAlive(async () => endpoint, patienceMs);
+function timeoutOf(endpoint: Endpoint, { isGathered, timeoutMs }: Call, responseTimeoutMs: number): Timeout {
+  if (isGathered) return whileAlive(async () => endpoint, responseTimeoutMs);
   if (timeoutMs !== undefined && endpoint.secondRoute !== undefined)
     return whileAlive(endpoint.secondRoute, TRANSFER_PROBE_TIMEOUT_MS, timeoutMs);
-  return { signal: AbortSignal.timeout(timeoutMs ?? patienceMs), end: () => undefined };
+  return { signal: AbortSignal.timeout(timeoutMs ?? responseTimeoutMs), end: () => undefined };
 }
 
 /**

@@ -71,8 +71,8 @@ export class FailoverClient {
     for (let round = 0; ; round++) {
       // Agents that are short of CPU may all be late, so those of a later round share the time that is left.
       const leftMs = round === 0 ? 0 : sinceMs + giveUpMs - performance.now();
-      const patient = { ...request, patienceMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
-      const outcome = await this.#round((endpoint) => call(endpoint, patient), isWorthAnotherAgent);
+      const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
+      const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
       if ("response" in outcome) {
         await this.#refreshAgents();
         return outcome.response;
