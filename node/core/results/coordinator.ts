@@ -61,6 +61,8 @@ export interface Gather extends Retries {
   readonly deadlineMs: number;
   /** Every timeout is longer by this much, because large results travel in slices or members are short of CPU. */
   readonly extraMs: number;
+  /** Returns false while missing members must not be dialled. */
+  readonly mayDial: (nowMs: number) => boolean;
   /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
   retryFromMs: number;
   /** The tokens of the summary requests that are waiting for this gather. */
@@ -106,23 +108,22 @@ export class Coordinator {
     return undefined;
   }
 
-  open(params: QueryParams, withSeries: boolean, extraMs: number, nowMs: number): Gather {
+  open(params: QueryParams, settings: Pick<Gather, "withSeries" | "extraMs" | "mayDial">, nowMs: number): Gather {
     const { view, lineage } = this.#membership.agreement;
     const lost = this.#lost();
     const wanted = complement(lost, view.size);
     remove(wanted, view.positionOf(this.#self));
     return this.#begin(
       {
+        ...settings,
         run: params.run,
-        withSeries,
         lineage: lineage.id,
         pendingQuery: new PendingQuery(view, params),
         wanted,
         askedAtMs: nowMs,
         retryFromMs: LONG_AGO,
-        extraMs,
         deadlineMs:
-          nowMs + GATHER_TIMEOUT_MS + 2 * extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
+          nowMs + GATHER_TIMEOUT_MS + 2 * settings.extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
         ...noRetries(view.size),
         tokens: [],
         forAbortMonitor: false,
@@ -236,6 +237,7 @@ export class Coordinator {
       insertAll(observers, others);
       this.#fanOut.overLinks(pendingQuery, lineage, { ask: others, avoid, silent, timeoutMs }, nowMs);
     }
+    if (!gather.mayDial(nowMs)) return pendingQuery.open > 0;
     const isSecond = isWithin(missing, dialled);
     const already = isSecond ? redialled : dialled;
     const ask = copyOf(missing, view.size);

@@ -14,6 +14,7 @@ import {
 import { Members } from "../membership/members.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
+import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
@@ -150,10 +151,12 @@ export class Results {
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    // A retry dials dozens of members, which would only add to the work of those that are short of CPU.
     const slowerMs = (Math.min(pace?.factor ?? 1, SHORTAGE.maxWaitFactor) - 1) * QUERY_TIMEOUT_MS;
     const extraMs = Math.max(slowerMs, this.#extraMs(run, nowMs));
-    const gather = this.#coordinator.open({ run: id, have, ...series }, withSeries, extraMs, nowMs);
+    // A retry dials dozens of members, whose handshakes would swamp an agent that is short of CPU. A live summary can
+    // do without some members.
+    const mayDial = (atMs: number): boolean => !withSeries || (pace?.factor ?? 1) === 1 || !isActive(run, atMs);
+    const gather = this.#coordinator.open({ run: id, have, ...series }, { withSeries, extraMs, mayDial }, nowMs);
     gather.control = run.control;
     return gather;
   }

@@ -55,6 +55,20 @@ describe("failures during a gather", () => {
   /** Returns a neighbour of the gathering agent, through which many other members are queried. */
   const relay = (net: GatherNet, requester: string, i: number): string => [...net.of(requester).out.links].sort()[i]!;
 
+  it("a swarm that is short of CPU dials missing members for the final summary, but not for a live one", () => {
+    const net = new GatherNet(50, 1);
+    reported(net);
+    const requester = net.ids[0]!;
+    net.of(requester).pace.factor = 2;
+    net.pause(relay(net, requester, 0));
+    net.nowMs = NOW + 1000;
+    net.gather(requester);
+    assert.equal(net.dials, 0);
+    net.nowMs = NOW + 70_000;
+    assert.equal(net.gather(requester).summary.agents.reported, 50);
+    assert.ok(net.dials > 0);
+  });
+
   const losses: readonly [string, (net: GatherNet, requester: string) => void][] = [
     ["a relay crashes", (net, requester) => net.at(4, () => net.crash(relay(net, requester, 0)))],
     [

@@ -28,6 +28,7 @@ export class Node {
   readonly results: Results;
   readonly excluded = new Set<string>();
   readonly view: AgreedView;
+  readonly pace = { factor: 1 };
   state: "up" | "crashed" | "paused" = "up";
   wakeAtMs = Infinity;
   /** The events that arrived while this agent was paused. */
@@ -39,8 +40,9 @@ export class Node {
     const { excluded } = this;
     const chain = new Chain(view);
     const position = view.positionOf(id);
+    const lineage = { id: "lineage", bornMs: 0 };
     const deps: Deps = {
-      agreement: { lineage: { id: "lineage", bornMs: 0 }, view, chain, isExcluded: (other) => excluded.has(other) },
+      agreement: { lineage, view, chain, pace: this.pace, isExcluded: (other) => excluded.has(other) },
       members,
       neighbours: view.neighboursOf(position).map((one) => view.members[one]!.id),
     };
