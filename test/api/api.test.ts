@@ -284,6 +284,7 @@ describe("other routes", () => {
     assert.deepEqual(json, {
       self,
       quorum: true,
+      slowedBy: 1,
       view: { members: 1 },
       members: [{ ...one, protocolLevel: 3, outdated: false }],
     });
