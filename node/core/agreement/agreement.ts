@@ -214,6 +214,11 @@ export class Agreement {
     return this.#timeline.at(nowMs).followed;
   }
 
+  /** Returns true if a member may still offer load under a view that is older than the one in effect. */
+  isHolder(id: MemberId, nowMs: number): boolean {
+    return this.#timeline.at(nowMs).holders.some((holder) => holder.id === id);
+  }
+
   /** Returns since when no other member can have taken over a part of what the segments give this agent. */
   shareKeptSinceMs(): number {
     return this.#timeline.keptSinceMs;

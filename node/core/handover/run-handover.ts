@@ -245,9 +245,9 @@ export class RunHandover {
     for (const [holder, pair] of this.#backups) {
       const { agreement } = this.#membership;
       const removed = firstRemoved(pair, agreement, nowMs);
-      // The holder may still run what it has reserved. This agent follows the new view only once that has ended.
-      const isEarly = removed === "holder" && (agreement.followed(nowMs)?.number ?? 0) <= pair.view;
-      if (removed === null || isEarly) continue;
+      // The holder may run what it has reserved until its lease has certainly ended.
+      const mayRun = (agreement.followed(nowMs)?.number ?? 0) <= pair.view || agreement.isHolder(holder, nowMs);
+      if (removed === null || (removed === "holder" && mayRun)) continue;
       this.#backups.delete(holder);
       if (removed === "holder" && nowMs <= pair.message.untilMs) this.#loose = this.#loose.concat(pair.message.ranges);
     }
