@@ -142,8 +142,10 @@ export class SimulatedEngine {
   clock(offsetMs: number, localMs: number): void {
     this.run(localMs);
     const isStep = Math.abs(offsetMs - this.#offsetMs) > LATE_LIMIT_MS;
-    for (const work of this.#work.values())
-      work.hasEnded ||= localMs + this.#offsetMs >= work.assignment.endAtMs && work.backlog.size === 0;
+    for (const work of this.#work.values()) {
+      const overAtMs = Math.max(work.assignment.endAtMs, work.backlog.openUntilMs);
+      work.hasEnded ||= localMs + this.#offsetMs >= overAtMs && work.backlog.size === 0;
+    }
     this.#offsetMs = offsetMs;
     for (const work of this.#work.values()) {
       work.changesAtMs = Number.NEGATIVE_INFINITY;
