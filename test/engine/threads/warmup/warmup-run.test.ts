@@ -16,6 +16,7 @@ import { PASSES, WARMUP_LEAD_MS, SETTLE_MS } from "../../../../node/engine/threa
 import { WARMUP, WarmupRun } from "../../../../node/engine/threads/warmup/warmup-run.ts";
 import type { Plan } from "../../../../node/plan/types.ts";
 import { Protocols } from "../../../../node/protocols/protocols.ts";
+import { holdClock } from "../../../support/held-clock.ts";
 import { ALL, assignmentOf, CLOCK_BASE_MS, planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
 
 const runners = await loadRunners(false);
@@ -24,8 +25,11 @@ const TARGET = "http://127.0.0.1:1";
 const FAST = planOf(TARGET, scenario(rate(10_000, 10_000, 60_000), [step("/{{ iterationInTest }}")]));
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Returns a fake worker that gives turns only to warm-up passes, so that all traffic comes from the warm-up. */
-function worker() {
+/**
+ * Returns a fake worker that gives turns only to warm-up passes, so that all traffic comes from the warm-up. Each turn
+ * advances the `held` clock, which keeps a stall of the machine from using up the time for the warm-up.
+ */
+function worker(held?: ReturnType<typeof holdClock>) {
   const clock = new SharedClock(CLOCK_BASE_MS);
   clock.setLease(Number.POSITIVE_INFINITY);
   const passes: RunLoad[] = [];
@@ -43,6 +47,7 @@ function worker() {
   }
   const runs = new Runs();
   const loop = (): void => {
+    held?.advance(1);
     warmup.checkDeadline(clock.nowMs());
     const pass = runs.get(WARMUP);
     if (pass === undefined) return;
@@ -107,7 +112,8 @@ function sockets() {
 
 it("a warm-up connects only to its own process and closes all of its connections", { timeout: 20_000 }, async () => {
   const opened = sockets();
-  const { runs, passes, addRun, ended } = worker();
+  using held = holdClock();
+  const { runs, passes, addRun, ended } = worker(held);
   addRun(FAST, WARMUP_LEAD_MS);
   await ended;
   assert.equal(passes.length, PASSES);
@@ -122,7 +128,8 @@ it("a warm-up connects only to its own process and closes all of its connections
 });
 
 it("a warm-up ends immediately when another run is due to start", async () => {
-  const { clock, runs, passes, warmup, addRun } = worker();
+  using held = holdClock();
+  const { clock, runs, passes, warmup, addRun } = worker(held);
   addRun(FAST, WARMUP_LEAD_MS);
   while (passes.length === 0) await later(1);
   assert.ok(runs.has(WARMUP));
@@ -135,7 +142,8 @@ it("a warm-up ends immediately when another run is due to start", async () => {
 });
 
 it("a warm-up ends when the pause before the run begins, even if its pass has not finished", async () => {
-  const { runs, passes, warmup, addRun } = worker();
+  using held = holdClock();
+  const { runs, passes, warmup, addRun } = worker(held);
   const { startAtMs } = addRun(FAST, WARMUP_LEAD_MS);
   while (passes.length === 0) await later(1);
   warmup.checkDeadline(startAtMs - SETTLE_MS - 0.001);
