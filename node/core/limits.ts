@@ -132,6 +132,11 @@ export const RECENTLY_HEARD_MS = 750;
  * short-lease mode.
  */
 export const STALL_MS = 1000;
+/**
+ * A member whose frame came late, but before it was suspected, may be running short of CPU without knowing it yet. For
+ * `lastsMs`, its silence timeout grows by `factor` times that delay, up to `SILENT_MS`. Delays below `minMs` are usual.
+ */
+export const LATE_MEMBER = { minMs: 200, factor: 2, lastsMs: 3000 } as const;
 /** The silence timeout grows by this multiple of the delay of the agent's own turns. */
 export const LAG_FACTOR = 3;
 

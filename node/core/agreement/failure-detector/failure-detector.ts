@@ -6,6 +6,8 @@ import {
   ISOLATED_BELOW,
   RECENTLY_HEARD_MS,
   LAG_FACTOR,
+  LATE_MEMBER,
+  QUIET_FLUSH_MS,
   SILENT_ALONE_MS,
   SILENT_MS,
   SILENT_ROUND_TRIPS,
@@ -21,6 +23,9 @@ interface Watched {
   /** The member's silence is measured from this time. */
   heardMs: number;
   reported: Suspicion["kind"];
+  /** The member's timeout is longer by this much, because a frame of it came late at `lateAtMs`. */
+  extraMs: number;
+  lateAtMs: number;
 }
 
 /** Measures the silence of the members that this agent observes, and decides when to suspect them. */
@@ -52,7 +57,8 @@ export class FailureDetector {
   watch(ids: readonly MemberId[], nowMs: number): void {
     const wanted = new Set(ids);
     for (const id of this.#watched.keys()) if (!wanted.has(id)) this.#watched.delete(id);
-    for (const id of ids) if (!this.#watched.has(id)) this.#watched.set(id, { heardMs: nowMs, reported: "none" });
+    for (const id of ids)
+      if (!this.#watched.has(id)) this.#watched.set(id, { heardMs: nowMs, reported: "none", extraMs: 0, lateAtMs: 0 });
   }
 
   /**
@@ -61,6 +67,11 @@ export class FailureDetector {
   heard(id: MemberId, nowMs: number, slackMs = 0): void {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
+    const lateMs = nowMs - watched.heardMs - QUIET_FLUSH_MS;
+    if (lateMs >= LATE_MEMBER.minMs && watched.reported === "none") {
+      watched.extraMs = Math.min(SILENT_MS, Math.max(watched.extraMs, LATE_MEMBER.factor * lateMs));
+      watched.lateAtMs = nowMs;
+    } else if (nowMs > watched.lateAtMs + LATE_MEMBER.lastsMs) watched.extraMs = 0;
     watched.heardMs = nowMs + slackMs;
     watched.reported = "none";
   }
@@ -117,7 +128,7 @@ export class FailureDetector {
     } else if (this.#isIsolated(nowMs)) this.#isolatedAtMs = nowMs;
     if (this.#isolatedAtMs > sinceMs) return found;
     for (const [id, watched] of this.#watched) {
-      if (watched.reported !== "none" || watched.heardMs > sinceMs) continue;
+      if (watched.reported !== "none" || watched.heardMs + watched.extraMs > sinceMs) continue;
       watched.reported = "silent";
       found.push(id);
     }
@@ -149,9 +160,10 @@ export class FailureDetector {
   nextMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     const degradedAfterMs = this.#degradedAfterMs();
-    for (const { heardMs, reported } of this.#watched.values()) {
+    for (const { heardMs, reported, extraMs } of this.#watched.values()) {
       if (nowMs < heardMs + degradedAfterMs) next = Math.min(next, heardMs + degradedAfterMs);
-      else if (reported === "none") next = Math.min(next, Math.max(heardMs, this.#isolatedAtMs) + this.#timeoutMs());
+      else if (reported === "none")
+        next = Math.min(next, Math.max(heardMs + extraMs, this.#isolatedAtMs) + this.#timeoutMs());
     }
     return next;
   }

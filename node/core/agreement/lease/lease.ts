@@ -7,6 +7,7 @@ import {
   SHORT_LEASE_WINDOWS,
   startOf,
   SHORT_LEASE_MODE_WINDOWS,
+  SHORTAGE,
 } from "../../limits.ts";
 
 export class Lease {
@@ -37,11 +38,13 @@ export class Lease {
 
   /**
    * Returns the deadline for the load threads that the long lease allows. It holds whatever happens to the links, and it
-   * waits `pace` times as long for a main thread that is known to be late.
+   * waits `pace` times as long for a main thread that is known to be late. It waits longer after the pace has ended too,
+   * because only then does it show whether the CPU is back.
    */
   longUntilMs(nowMs: number, pace: number): number {
     const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);
-    return endMs > nowMs ? Math.min(endMs, nowMs + pace * LEASE_RENEWAL_MS) : Number.NEGATIVE_INFINITY;
+    const waitMs = Math.max(pace, SHORTAGE.factors[0]) * LEASE_RENEWAL_MS;
+    return endMs > nowMs ? Math.min(endMs, nowMs + waitMs) : Number.NEGATIVE_INFINITY;
   }
 
   /** Returns true if the newest majority is recent enough for idle mode, in which heartbeats travel slowly. */
