@@ -51,6 +51,13 @@ describe("a bare majority continues even if all neighbours of one of its members
     it(`${name}, ${agents} agents, seed ${seed}`, () => void assertGuarantees(scenarioNamed(name), agents, seed));
 });
 
+for (const [what, name, seed] of [
+  ["a backup whose share does not grow waits for the lease of a partitioned holder", "fixed-mixture", 17],
+  ["an agent that stalls twice as its CPU runs short is not declared lost", "cpu-some-short", 11],
+  ["the load goes on if the pace ends before the shortage does", "cpu-short-crash", 6],
+] as const)
+  it(what, () => void assertGuarantees(scenarioNamed(name), 20, seed));
+
 it("a loss that takes three view changes is taken over within 7 s", () => {
   assertGuarantees(scenarioNamed("silent-minority"), 21, 221);
 });

@@ -42,6 +42,19 @@ describe("silence", () => {
     assert.deepEqual(silent(one, NOW + SILENT_MS + 100), ["b"]);
   });
 
+  it("has a longer timeout after a late frame, until the member has been punctual for a while", () => {
+    for (const [punctualFrames, extraMs] of [
+      [0, 600],
+      [7, 0],
+    ]) {
+      const one = detectorOf("ax");
+      const lastMs = NOW + 800 + punctualFrames * WINDOW_MS;
+      for (let atMs = NOW + 800; atMs <= lastMs; atMs += WINDOW_MS) one.heard("a", atMs);
+      const dueMs = lastMs + SILENT_MS + extraMs;
+      assert.deepEqual([silent(one, dueMs - 1), silent(one, dueMs)], [[], ["a"]]);
+    }
+  });
+
   it("is measured again from the next frame", () => {
     const one = detectorOf("a");
     one.silent(NOW + SILENT_ALONE_MS);
