@@ -48,9 +48,10 @@ const COLUMNS = {
     const body = { get, idle: "pass", busy: `sum(range(4 * 10**6)); ${get}`, throw: `raise ValueError("broken")` }[
       does
     ];
+    // Users that pause fall into step, which would leave a busy process idle for a tenth of the time.
     const file = `from locust import HttpUser, constant, task
 class Visitor(HttpUser):
-    wait_time = constant(0.1)
+    wait_time = constant(${does === "busy" ? 0 : 0.1})
     @task
     def visit(self):
         ${body}
