@@ -52,7 +52,7 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
     timeFactor: 2,
   },
   "script-failing": {
-    title: "The same while the target responds with 503",
+    title: "Our imitation of the script with 550 requests, while the target responds with 503",
     port: "failing",
     goals: { k6: 5.5 },
     timeFactor: 2,
