@@ -96,7 +96,7 @@ export class Session implements CallOwner {
     const isFirst = this.#isFirstRequest;
     this.#isFirstRequest = false;
     const call = this.#idleCall();
-    // An endless loop that sends without waiting finds the first call busy.
+    // Only the first call counts as progress, so the watchdog still catches an endless loop that sends without waiting.
     if (call === this.#calls[0]) pulse();
     call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
     if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);
