@@ -13,7 +13,7 @@ export class PendingChanges implements ViewRequests {
   readonly #pending: Ids;
   #chain: Chain | null = null;
   /** The joiners are cached until a record or the view changes, because ballots read them repeatedly. */
-  #joiners: readonly ViewMember[] | null = null;
+  #joiners: { readonly view: AgreedView; readonly found: readonly ViewMember[] } | null = null;
 
   constructor(members: Members, pending = PLAIN_TABLES.ids()) {
     this.#members = members;
@@ -49,15 +49,15 @@ export class PendingChanges implements ViewRequests {
   }
 
   joiners(view: AgreedView): readonly ViewMember[] {
-    if (this.#joiners !== null) return this.#joiners;
+    if (this.#joiners?.view === view) return this.#joiners.found;
     const found: ViewMember[] = [];
     for (const id of this.#pending.values()) {
       const record = this.#members.get(id);
       if (record === undefined || view.positionOf(id) >= 0 || !this.#mayJoin(record)) continue;
       found.push(joinerOf(record));
     }
-    this.#joiners = found.sort((a, b) => (a.id < b.id ? -1 : 1));
-    return this.#joiners;
+    this.#joiners = { view, found: found.sort((a, b) => (a.id < b.id ? -1 : 1)) };
+    return found;
   }
 
   wantsIn({ id, incarnation }: ViewMember): boolean {
@@ -74,10 +74,13 @@ export class PendingChanges implements ViewRequests {
     return record === undefined ? member.weight : weightOf(record);
   }
 
-  /** Returns whether a join request is current. A removed member must have seen its removal before it can rejoin. */
-  #mayJoin({ id, view }: MemberRecord): boolean {
+  /**
+   * Returns whether a join request is current. A removed member must have seen its removal before it can rejoin. A leaver
+   * is still pending in the turn that adopts the view without it, and must not be taken for a joiner then.
+   */
+  #mayJoin({ id, view, state }: MemberRecord): boolean {
     const last = this.#chain?.newestWith(id);
-    return last === undefined || view > last.number;
+    return state === "alive" && (last === undefined || view > last.number);
   }
 }
 

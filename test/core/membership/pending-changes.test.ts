@@ -89,6 +89,17 @@ describe("pending changes", () => {
     assert.deepEqual([changes.areNone(), changes.joiners(chain.current)], [true, []]);
   });
 
+  it("follow a view that was adopted a moment ago, as when an agent reads old frames after a stall", () => {
+    const chain = chainOf(viewOf("ab"));
+    const leaver = member("a", { incarnation: 3, state: "left", view: 2 });
+    const changes = new PendingChanges(membersOf(leaver, member("b"), joinRequest("x")));
+    changes.follow(chain);
+    assert.equal(changes.joiners(chain.current).length, 1);
+    chain.adopt(commitOf(chain.current, change(chain.current, "a", "x")));
+    assert.deepEqual(changes.joiners(chain.current), []);
+    assert.equal(changes.wantsIn(viewMember("a", { incarnation: 3 })), false);
+  });
+
   it("keep the weight of a member whose record is unknown", () => {
     assert.equal(changesOf().weightOf(viewMember("stranger", { weight: 7 })), 7);
   });
