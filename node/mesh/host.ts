@@ -5,7 +5,7 @@ import "./plain-xsalsa20.ts";
 import { createHash } from "node:crypto";
 import { gossipsub, type GossipSub, StrictNoSign } from "@libp2p/gossipsub";
 import { identify, type Identify } from "@libp2p/identify";
-import type { Ed25519PrivateKey, Libp2p, PeerId } from "@libp2p/interface";
+import type { Ed25519PrivateKey, Libp2p, MultiaddrConnection, PeerId } from "@libp2p/interface";
 import { noise } from "@libp2p/noise";
 import { preSharedKey } from "@libp2p/pnet";
 import { tcp } from "@libp2p/tcp";
@@ -16,6 +16,7 @@ import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { PeerRecords } from "./peer-records.ts";
 import { withSafeWindowUpdates } from "./window-updates.ts";
+import { readBeforeClosing } from "./write-errors.ts";
 
 export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; parts: { components: unknown } }>;
 
@@ -105,6 +106,11 @@ export async function createHost(
   }: HostOptions = {},
 ): Promise<Host> {
   const isTooMany = (peer: PeerId) => node.getConnections(peer).length >= MAX_CONNECTIONS_PER_PEER;
+  // The gater is the only place where libp2p hands out the socket of every connection.
+  const checkEncrypted = (peer: PeerId, connection: MultiaddrConnection): boolean => {
+    readBeforeClosing(connection);
+    return isRefused(peer.toString());
+  };
   const datastore = new PeerRecords();
   const node: Libp2p = await createLibp2p({
     datastore,
@@ -112,8 +118,8 @@ export async function createHost(
     connectionGater: {
       denyInboundConnection: async ({ remoteAddr }) => !(await mayConnect(ipOf(remoteAddr))),
       denyDialPeer: (peer) => isRefused(peer.toString()),
-      denyInboundEncryptedConnection: (peer) => isRefused(peer.toString()),
-      denyOutboundEncryptedConnection: (peer) => isRefused(peer.toString()),
+      denyInboundEncryptedConnection: checkEncrypted,
+      denyOutboundEncryptedConnection: checkEncrypted,
       denyInboundUpgradedConnection: (peer) => isTooMany(peer) || !hasRoom(peer.toString()),
     },
     addresses: { listen: [...listen] },

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createHost } from "../../node/mesh/host.ts";
@@ -13,7 +14,7 @@ import { member } from "../core/support.ts";
 import { freePort } from "../support/nginx.ts";
 import { until } from "../support/until.ts";
 import { RUN } from "../wire/frames.ts";
-import { type Node, startNode } from "./support.ts";
+import { type Node, startNode, startProxy } from "./support.ts";
 
 const swarmKey = () => new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${randomBytes(32).toString("hex")}`);
 
@@ -44,6 +45,23 @@ describe("links", () => {
     );
     assert.ok(b.frames.every(({ from }) => from === a.mesh.self));
   });
+
+  for (const key of [null, swarmKey()]) {
+    it(`deliver the last frames of a peer that has gone, although a write to it fails first (${key ? "with" : "no"} key)`, async () => {
+      await using a = await startNode({ swarmKey: key }, () => true);
+      await using proxy = await startProxy(a.at);
+      await using b = await startNode({ swarmKey: key, join: [proxy.at] });
+      await linked(a, b);
+      await sleep(200);
+      // Nothing is read between these steps, as in a process that was stopped meanwhile.
+      proxy.resetAfterNextWrite(() => {
+        for (let i = 0; i < 3; i++) a.mesh.send(b.record, query(i));
+      });
+      b.mesh.send(a.record, query(7));
+      await until("the link is down", () => a.events.includes(`down:${b.mesh.self}`));
+      await until("the frame is there", () => queryIdsOf(a).includes(7));
+    });
+  }
 
   it("a frame for a member without a link waits for the dial, even one that is already in progress", async () => {
     await using a = await startNode();

@@ -102,12 +102,14 @@ export interface TcpProxy extends AsyncDisposable {
   readonly at: { readonly host: string; readonly port: number };
   /** Stops forwarding without notifying either side. If `reset` names a side, that side's connection is reset. */
   partition(reset?: "near" | "far"): void;
+  /** Forwards the near side's next bytes, resets the far side and calls `then` before any socket is read. */
+  resetAfterNextWrite(then: () => void): void;
 }
 
 export async function startProxy(to: { readonly host: string; readonly port: number }): Promise<TcpProxy> {
   const pairs: { readonly near: Socket; readonly far: Socket }[] = [];
   const server = await listenOn((near) => {
-    const far = connect(to.port, to.host).on("error", () => {});
+    const far = connect({ ...to, noDelay: true }).on("error", () => {});
     pairs.push({ near, far });
     near.pipe(far);
     far.pipe(near);
@@ -120,6 +122,13 @@ export async function startProxy(to: { readonly host: string; readonly port: num
         far.unpipe().pause();
         if (reset !== undefined) (reset === "near" ? near : far).resetAndDestroy();
       }
+    },
+    resetAfterNextWrite(then) {
+      const { near, far } = pairs.at(-1)!;
+      near.once("data", () => {
+        far.resetAndDestroy();
+        then();
+      });
     },
     async [Symbol.asyncDispose]() {
       for (const { far } of pairs) far.destroy();

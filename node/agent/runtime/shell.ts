@@ -3,7 +3,6 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";
-import { STALL_MS } from "../../core/limits.ts";
 import { SwarmMachine } from "../../core/machine.ts";
 import { relaysAmong } from "../../core/membership/relays.ts";
 import type { MemberRecord } from "../../core/records.ts";
@@ -240,10 +239,7 @@ export class Shell implements NetworkEvents {
       return;
     }
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
-    // Node runs timers before it reads sockets. After a stall, a write to a peer that has gone meanwhile would destroy the
-    // socket together with the frames that wait in it.
-    if (-waitMs >= STALL_MS) setImmediate(() => this.input({ kind: "wake" }));
-    else this.input({ kind: "wake" });
+    this.input({ kind: "wake" });
   };
 }
 
