@@ -21,6 +21,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   peers       Compare requests per CPU-second with every installed load generator. This is the default.
               --only bare,tls,…  --tools loadswarm,wrk,…  --rounds 3  --seconds 10  --json FILE
               --script FILE adds a k6 script of yours, which must send to __ENV.BASE or __ENV.TARGET_HOSTNAME alone.
+              The benchmark then runs in a network namespace with nothing but loopback.
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.

@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
+import { enterLoopbackOnly } from "./loopback-only.ts";
 import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { documentOf, textTable } from "./table.ts";
 import { TOOLS } from "./tools.ts";
@@ -26,6 +27,7 @@ const SECONDS = 10;
 const ROUNDS = 3;
 
 export async function runPeers(flags: PeersFlags): Promise<void> {
+  if (flags.script !== undefined) enterLoopbackOnly();
   const note = (line: string) => console.error(line);
   const comparison = await compare(choiceOf(flags), note);
   for (const workload of WORKLOADS) {
