@@ -24,10 +24,10 @@ def bound_keys(stats: Any) -> None:
         has_room = len(stats.entries) < MAX_NAMES or (name, method) in stats.entries
         return (method, name) if has_room else (OTHER, OTHER)
 
-    def request(method: Any, name: Any, *rest: Any, **options: Any) -> None:
+    def request(method: Any, name: Any, response_time: Any, content_length: Any) -> None:
         if len(stats.entries) >= MAX_NAMES:
             method, name = kept(method, name)
-        log_request(method, name, *rest, **options)
+        log_request(method, name, response_time, content_length)
 
     def failure(method: Any, name: Any, error: Any) -> None:
         method, name = kept(method, name)

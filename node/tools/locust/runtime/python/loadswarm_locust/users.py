@@ -66,6 +66,10 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
+            # Locust passes these three with every request, and collecting them in a dictionary would take longer.
+            context: Any = None,
+            start_time: Any = None,
+            url: Any = None,
             **_: Any,
         ) -> None:
             if exception:
