@@ -18,7 +18,9 @@ const COLUMNS = {
   plan({ write, target, does, seconds }) {
     const flow = does === "idle" ? [{ think: "10ms" }] : [{ get: "/" }];
     const load = { executor: "constant-arrival-rate", rate: does === "busy" ? 500_000 : 30, maxVUs: 1_000_000 };
-    const scenarios = { s: { ...load, duration: `${seconds}s`, gracefulStop: "1s", flow } };
+    // A final report that comes 2 s after the graceful stop is given up, and this thread gets only a part of a core.
+    const gracefulStop = does === "busy" ? "15s" : "1s";
+    const scenarios = { s: { ...load, duration: `${seconds}s`, gracefulStop, flow } };
     return ["run", write("plan.json", JSON.stringify({ name: "p", target, scenarios }))];
   },
   k6({ write, target, does, seconds }) {
@@ -45,17 +47,21 @@ const COLUMNS = {
   },
   Locust({ write, target, does, seconds }) {
     const get = `self.client.get("/")`;
-    const body = { get, idle: "pass", busy: `sum(range(4 * 10**6)); ${get}`, throw: `raise ValueError("broken")` }[
-      does
-    ];
-    // Users that pause fall into step, which would leave a busy process idle for a tenth of the time.
-    const file = `from locust import HttpUser, constant, task
+    const body = { get, idle: "pass", busy: get, throw: `raise ValueError("broken")` }[does];
+    // The users that compute send nothing. Otherwise the process would be idle whenever all of them wait for the target,
+    // which the plan beside this test makes slow.
+    const computing = `class Computer(User):
+    @task
+    def compute(self):
+        sum(range(4 * 10**6))
+`;
+    const file = `from locust import HttpUser, User, constant, task
 class Visitor(HttpUser):
-    wait_time = constant(${does === "busy" ? 0 : 0.1})
+    wait_time = constant(0.1)
     @task
     def visit(self):
         ${body}
-`;
+${does === "busy" ? computing : ""}`;
     // Users are slowed if more than half of the seconds were saturated. The first and the last are not measured, so in a
     // short run one late report would decide.
     const time = `${does === "busy" ? 2 * seconds : seconds}s`;
