@@ -21,10 +21,11 @@ export function boundHeap(): void {
 }
 
 /**
- * These variables go into an agent's environment, because malloc reads them before any code runs. Freed blocks of 32
- * KiB or more, mainly the 64 KiB buffers of socket reads, then return to the kernel and do not fragment the heap. With
- * 150,000 frames from test/hostile, memory starts 15 MiB lower and grows by 32 MiB instead of 54. Requests per
- * CPU-second are unchanged.
+ * These variables go into the environment of a process that generates load, because malloc reads them before any code
+ * runs. Freed blocks of 32 KiB or more, mainly the buffers of socket reads and the work space of V8's compilers, then
+ * return to the kernel and do not fragment the heap. Otherwise each compiler thread keeps the most that it has ever
+ * needed, and memory climbs in steps. With 150,000 frames from test/hostile, an agent starts 15 MiB lower and grows by
+ * 32 MiB instead of 54. Requests per CPU-second are unchanged.
  */
 export const MALLOC = { MALLOC_MMAP_THRESHOLD_: "32768" } as const;
 

@@ -8,22 +8,36 @@ import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
 import { program } from "./program.mjs";
 
+/** These commands may generate load for hours. Node's own start, which they pay twice, takes about 40 ms. */
+const LONG_RUNNING = ["agent", "run", "k6", "locust", "artillery", "breakpoint"];
+
 const args = process.argv.slice(2);
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
   // node/cli/heap.ts explains why agents have a compile cache of their own.
   if (args[0] === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
-  // An agent needs a new process, because malloc has already read its settings in this one.
   const canReplace = process.platform !== "win32" && process.execve !== undefined && process.send === undefined;
-  if (node === process.execPath && !(args[0] === "agent" && canReplace)) {
+  if (node === process.execPath && !(canReplace && needsMallocSetting(env))) {
     Object.assign(process.env, env);
     module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
     await import(pathToFileURL(main).href);
-  } else if (canReplace) process.execve?.(node, [node, main, ...args], { ...process.env, ...env });
-  else supervise(node, [main, ...args], { ...process.env, ...env });
+  } else if (canReplace) {
+    const flags = node === process.execPath ? process.execArgv : [];
+    process.execve?.(node, [node, ...flags, main, ...args], { ...process.env, ...env });
+  } else supervise(node, [main, ...args], { ...process.env, ...env });
 } catch (error) {
   process.stderr.write(`loadswarm: ${error instanceof Error ? error.message : error}\n`);
   process.exitCode = 1;
+}
+
+/**
+ * Returns true if the command should start again, because glibc's malloc has already read its settings in this process.
+ * That would close the descriptors that a shell passes for `<(…)`, so a command that names one goes without the setting.
+ * @param {Record<string, string>} env
+ */
+function needsMallocSetting({ MALLOC_MMAP_THRESHOLD_: wanted }) {
+  if (process.platform !== "linux" || process.env["MALLOC_MMAP_THRESHOLD_"] === wanted) return false;
+  return LONG_RUNNING.includes(args[0] ?? "") && !args.some((arg) => /\/(dev|proc\/self)\/fd\//.test(arg));
 }
 
 /**

@@ -153,6 +153,11 @@ for (const [kind, source, flags] of [
       assert.deepEqual([response.status, (await response.text()).length > 50_000], [200, true]);
     });
 
+    it("writes to a descriptor that the shell has opened", async () => {
+      await succeed("sh", ["-c", '"$0" run "$1" -n 3 --json /dev/fd/3 3>fd.json', command, `${target}/fd`]);
+      assert.equal(JSON.parse(readFileSync(join(home, "fd.json"), "utf8")).requests.total, 3);
+    });
+
     it("stops the load when the command is killed", async () => {
       const child = spawn(command, ["run", `${target}/killed`, "-d", "30s"], {
         env,
