@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { installedCommand } from "../installed.ts";
-import { positive } from "../peers/command.ts";
+import { among, positive } from "../peers/command.ts";
 import { measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
@@ -39,7 +39,7 @@ export async function run(args: string[] = []): Promise<boolean> {
   const text = { type: "string" } as const;
   const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text, seconds: text } });
   const [rounds, seconds] = [positive(values.rounds ?? "3", "--rounds"), positive(values.seconds ?? "15", "--seconds")];
-  const only = values.only?.split(",") ?? ["echo", "memory"];
+  const only = among(values.only ?? "echo,memory", ["echo", "memory"], "--only");
   const pins = cores();
   pinSelfToTargetCore(pins);
   const counts = { messages: 0, open: 0, mostOpen: 0 };
