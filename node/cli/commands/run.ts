@@ -26,10 +26,10 @@ export async function command(
 ): Promise<number> {
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
-  const { isScript = false, hooks } = toolOfFile(source) ?? {};
-  // Compiling a long script and taking its reports would grow the heap by 30 MB. Gathering from other agents makes so
-  // much garbage that a small heap would cost too much time.
-  if (isScript && given.agents === 1) boundHeap();
+  const { isScript = false, engine, hooks } = toolOfFile(source) ?? {};
+  // If other processes send the load, no load thread here needs a large heap, which compiling a long script and taking
+  // the reports would grow by 30 MB. Gathering from other agents makes so much garbage that a small one would be slow.
+  if ((isScript || engine !== undefined) && given.agents === 1) boundHeap();
   const pushes = adaptation.usesK6Names ? {} : hooks?.().agentOptions?.(given, io);
   const preparing = prepare(source, given, io, adaptation);
   // The plan of a script names no hosts, so its agent can start while it is compiled. An error is thrown below.
