@@ -12,12 +12,19 @@ import { program } from "./program.mjs";
 const LONG_RUNNING = ["agent", "run", "k6", "locust", "artillery", "breakpoint"];
 
 const args = process.argv.slice(2);
+/** A shell passes these descriptors for `<(…)` or `3>FILE`. Replacing the process would close them. */
+const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
+  Number(fd),
+);
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
   // node/cli/heap.ts explains why agents have a compile cache of their own.
   if (args[0] === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
-  const canReplace = process.platform !== "win32" && process.execve !== undefined && process.send === undefined;
-  if (node === process.execPath && !(canReplace && needsMallocSetting(env))) {
+  const hasExecve = process.platform !== "win32" && process.execve !== undefined;
+  const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);
+  // The malloc of Linux has already read its settings in this process.
+  const lacksSetting = process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined;
+  if (node === process.execPath && !(canReplace && lacksSetting && LONG_RUNNING.includes(args[0] ?? ""))) {
     Object.assign(process.env, env);
     module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
     await import(pathToFileURL(main).href);
@@ -31,16 +38,6 @@ try {
 }
 
 /**
- * Returns true if the command should start again, because glibc's malloc has already read its settings in this process.
- * That would close the descriptors that a shell passes for `<(…)`, so a command that names one goes without the setting.
- * @param {Record<string, string>} env
- */
-function needsMallocSetting({ MALLOC_MMAP_THRESHOLD_: wanted }) {
-  if (process.platform !== "linux" || process.env["MALLOC_MMAP_THRESHOLD_"] === wanted) return false;
-  return LONG_RUNNING.includes(args[0] ?? "") && !args.some((arg) => /\/(dev|proc\/self)\/fd\//.test(arg));
-}
-
-/**
  * Runs the program as a child that gets this process's signals and gives it its exit code. The IPC channel carries no
  * data. It closes if this process is killed, and the child then stops its load.
  * @param {string} node
@@ -48,7 +45,9 @@ function needsMallocSetting({ MALLOC_MMAP_THRESHOLD_: wanted }) {
  * @param {NodeJS.ProcessEnv} env
  */
 function supervise(node, argv, env) {
-  const child = spawn(node, argv, { env, stdio: ["inherit", "inherit", "inherit", "ipc"] });
+  const length = 1 + Math.max(2, ...descriptors);
+  const passed = Array.from({ length }, (_, fd) => (fd <= 2 ? "inherit" : descriptors.includes(fd) ? fd : "ignore"));
+  const child = spawn(node, argv, { env, stdio: [...passed, "ipc"] });
   // Windows sends Ctrl-C to the child too, and `kill` would end it at once there.
   for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]))
     process.on(signal, () => process.platform === "win32" || child.kill(signal));
