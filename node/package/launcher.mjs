@@ -8,7 +8,7 @@ import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
 import { program } from "./program.mjs";
 
-/** These commands may generate load for hours. Node's own start, which they pay twice, takes about 40 ms. */
+/** These commands may generate load for hours. Node's own start, which they pay twice, takes about 50 ms. */
 const LONG_RUNNING = ["agent", "run", "k6", "locust", "artillery", "breakpoint"];
 
 const args = process.argv.slice(2);
