@@ -8,7 +8,7 @@ import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
 import { program } from "./program.mjs";
 
-/** These commands may generate load for hours. Node's own start, which they pay twice, takes about 50 ms. */
+/** These commands may generate load for hours, so they take 50 ms to start Node again with our setting of malloc. */
 const LONG_RUNNING = ["agent", "run", "k6", "locust", "artillery", "breakpoint"];
 
 const args = process.argv.slice(2);
@@ -22,7 +22,7 @@ try {
   if (args[0] === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
   const hasExecve = process.platform !== "win32" && process.execve !== undefined;
   const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);
-  // The malloc of Linux has already read its settings in this process.
+  // malloc reads its settings only when a process starts.
   const lacksSetting = process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined;
   if (node === process.execPath && !(canReplace && lacksSetting && LONG_RUNNING.includes(args[0] ?? ""))) {
     Object.assign(process.env, env);

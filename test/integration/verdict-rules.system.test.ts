@@ -62,8 +62,8 @@ class Visitor(HttpUser):
     def visit(self):
         ${body}
 ${does === "busy" ? computing : ""}`;
-    // Users are slowed if more than half of the seconds were saturated. The first and the last are not measured, so in a
-    // short run one late report would decide.
+    // The verdict is INCOMPLETE if more than half of the seconds were saturated. The first and the last are not measured,
+    // so in a short run one late report would decide.
     const time = `${does === "busy" ? 2 * seconds : seconds}s`;
     const flags = ["--headless", "-u", "9", "-r", "100", "-t", time, "-H", target];
     return ["locust", "-f", write("locustfile.py", file), ...flags, "--python", LOCUST_2.python];

@@ -27,8 +27,8 @@ export async function command(
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
   const { isScript = false, engine, hooks } = toolOfFile(source) ?? {};
-  // If other processes send the load, no load thread here needs a large heap, which compiling a long script and taking
-  // the reports would grow by 30 MB. Gathering from other agents makes so much garbage that a small one would be slow.
+  // Scripts and locustfiles send their load from other processes, so this one can keep its heap small, which saves up to
+  // 30 MB. Gathering from other agents makes so much garbage that a small heap would cost too much time.
   if ((isScript || engine !== undefined) && given.agents === 1) boundHeap();
   const pushes = adaptation.usesK6Names ? {} : hooks?.().agentOptions?.(given, io);
   const preparing = prepare(source, given, io, adaptation);
