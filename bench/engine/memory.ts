@@ -70,9 +70,10 @@ export async function runMemory(name: string, flags: SteadyFlags): Promise<boole
   const [minutes, measured] = [1, MEASURED_SHARE].map((share) => Number(((share * asked.seconds) / 60).toFixed(1)));
   console.log(`The limit is ${MAX_MB_PER_MINUTE} MB/min in the last ${measured} of ${minutes} minutes.`);
   const results = (name === "all" ? all : [name]).map((one) =>
-    isLevel(one, one === "locust" ? { ...asked, rate: asked.rate * LOCUST_SHARE } : asked).catch(
-      (error: Error) => (console.log(`${one} failed: ${error.message}`), false),
-    ),
+    isLevel(one, one === "locust" ? { ...asked, rate: asked.rate * LOCUST_SHARE } : asked).catch((error: Error) => {
+      console.log(`${one} failed: ${error.message}`);
+      return false;
+    }),
   );
   return (await Promise.all(results)).every(Boolean);
 }

@@ -123,7 +123,9 @@ export class FailoverClient {
       try {
         const response = await send((endpoint = await this.#open(agent)));
         if (agent !== this.current) this.#moveTo(agent, errors[0]);
-        [this.#hasResponded, this.isOutOfReach, this.#silence] = [true, false, null];
+        this.#hasResponded = true;
+        this.isOutOfReach = false;
+        this.#silence = null;
         return { response };
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;

@@ -51,7 +51,13 @@ export function processIo(): Io {
   const isCalledByLibrary = process.env["LOADSWARM_LIBRARY"] === "1";
   delete process.env["LOADSWARM_LIBRARY"];
   return {
-    sendError: isCalledByLibrary ? (error) => process.connected && (process.send!({ error }), true) : undefined,
+    sendError: isCalledByLibrary
+      ? (error) => {
+          if (!process.connected) return false;
+          process.send!({ error });
+          return true;
+        }
+      : undefined,
     stdout: process.stdout,
     stderr: process.stderr,
     env: process.env,

@@ -226,7 +226,10 @@ function takesOver(
       const tookMs = recoveryMs(load, Math.max(mark.atMs, load.fromMs), nextMs);
       // The next fault came before the deadline, so this takeover cannot be evaluated.
       if (tookMs === Number.POSITIVE_INFINITY && nextMs - mark.atMs <= withinMs) continue;
-      if (tookMs > worst) [worst, at] = [tookMs, mark.atMs - load.fromMs];
+      if (tookMs > worst) {
+        worst = tookMs;
+        at = mark.atMs - load.fromMs;
+      }
     }
   }
   const detail = worst > 0 ? `after ${(at / 1000).toFixed(1)} s` : "";

@@ -99,7 +99,10 @@ export class Meter {
   }
 
   readonly #take = (plan: string, held: number, offered: number): void => {
-    if (plan !== this.#plan) [this.#plan, this.#sum] = [plan, this.#sums.get(plan)];
+    if (plan !== this.#plan) {
+      this.#plan = plan;
+      this.#sum = this.#sums.get(plan);
+    }
     const sum = this.#sum;
     if (sum === undefined) return;
     sum.offered += offered;

@@ -50,7 +50,8 @@ export class Starvation {
       sumNs += maxNs;
     }
     this.#samples.push({ fromMs, toMs, waitedMs: sumNs / 1e6 / slower() / Math.max(1, pids.length) });
-    [this.#waitedNs, this.#lastMs] = [now, toMs];
+    this.#waitedNs = now;
+    this.#lastMs = toMs;
   }
 }
 

@@ -75,7 +75,10 @@ for (const [name, send] of Object.entries(SENDERS)) {
           ? http2.createSecureServer({ key: KEY, cert: CERTIFICATE, allowHTTP1: true }, respond)
           : http2.createServer(respond);
       const note = ({ url, headers }) => seen.push([url.replace(/^http:..|\/.*/g, ""), headers["proxy-authorization"]]);
-      const proxy = createServer((request, response) => (note(request), respond(request, response)));
+      const proxy = createServer((request, response) => {
+        note(request);
+        respond(request, response);
+      });
       proxy.on("connect", (request, near) => {
         note(request);
         near.write("HTTP/1.1 200 OK\r\n\r\n");

@@ -187,7 +187,10 @@ export class Swarm {
       const wakeMs = Math.min(...awake.map((agent) => agent.wakeMs));
       const atMs = Math.max(this.nowMs, Math.min(next, wakeMs, this.#redialMs));
       if (atMs > endMs) break;
-      if (atMs > sinceMs) [turns, sinceMs] = [0, atMs];
+      if (atMs > sinceMs) {
+        turns = 0;
+        sinceMs = atMs;
+      }
       if (turns > MAX_TURNS_PER_INSTANT)
         throw new Error("the agents keep waking each other or themselves without time advancing");
       this.nowMs = atMs;

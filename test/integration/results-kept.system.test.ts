@@ -158,7 +158,11 @@ describe("a swarm", () => {
     // The commands wait 30 s for an agent, so this test puts the same parts together with a shorter wait.
     const source = swarmSource(new FailoverClient([to], { giveUpMs: 500 }), run);
     let seen = 0;
-    const summary = () => source.summary().then((polled) => ((seen = polled.requests.total), polled));
+    const summary = () =>
+      source.summary().then((polled) => {
+        seen = polled.requests.total;
+        return polled;
+      });
     const { finish } = await follower({ ...files, onInterrupt: "stop" }, new FakeIo());
     const lost = assert.rejects(finish({ ...source, summary }), { exitCode: 112, hint: /marked as partial/ });
     await until("a summary with requests", () => seen > 0);

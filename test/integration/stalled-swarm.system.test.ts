@@ -14,10 +14,18 @@ import { until } from "../support/until.ts";
 /** Publishes to all of three agents, and stops some of them with SIGSTOP once the target has received a third. */
 async function publishAndStall(t, stalled) {
   let received = 0;
-  const server = createServer((_, response) => (received++, response.end()));
+  const server = createServer((_, response) => {
+    received++;
+    response.end();
+  });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const [processes, folder] = [new AgentProcesses(), temporaryFolder()];
-  t.after(() => processes.killAll().then(() => (server.close(), rmSync(folder, { recursive: true }))));
+  t.after(() =>
+    processes.killAll().then(() => {
+      server.close();
+      rmSync(folder, { recursive: true });
+    }),
+  );
   const start = (name, to) => processes.start({ env: process.env, name, join: to, flags: ["--workers", "1"] });
   const first = await start("a", []);
   const agents = [first, ...(await Promise.all(["b", "c"].map((name) => start(name, [first.listen]))))];

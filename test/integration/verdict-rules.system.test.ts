@@ -112,10 +112,16 @@ async function listening(onRequest) {
 
 async function check(column, { path = "up", does = "get", seconds = 2 }, [code, line], flags, meanwhile) {
   let received = 0;
-  const { server, url } = await listening((_, response) => (received++, path === "hung" || response.end()));
+  const { server, url } = await listening((_, response) => {
+    received++;
+    return path === "hung" || response.end();
+  });
   if (path === "down") server.close();
   const folder = temporaryFolder();
-  const write = (name, text) => (writeFileSync(join(folder, name), text), join(folder, name));
+  const write = (name, text) => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
   const args = COLUMNS[column]({ write, target: url, does, seconds });
   if (flags.includes("--to") && args[0] === "run") args[0] = "publish";
   const [{ code: actual, stdout, stderr }] = await Promise.all([

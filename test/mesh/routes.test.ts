@@ -58,7 +58,10 @@ it("links two agents that only dial out through a relay, then through the next, 
   b.mesh.unlink(second.mesh.self);
   await until("the link is down", () => !a.links.has(b.mesh.self));
   await b.mesh.stop();
-  await until("the relay has lost the member", () => (a.mesh.probe(b.record), count("refused") > 0));
+  await until("the relay has lost the member", () => {
+    a.mesh.probe(b.record);
+    return count("refused") > 0;
+  });
 });
 
 it("takes the three oldest members with a public address as relays", () => {

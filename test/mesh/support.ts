@@ -37,8 +37,14 @@ export async function startNode(more: Partial<MeshOptions> = {}, isMember = () =
     ...topology,
     isMember,
     isAt: () => true,
-    linkUp: (peer) => void (links.add(peer), events.push(`up:${peer}`)),
-    linkDown: (peer) => void (links.delete(peer), events.push(`down:${peer}`)),
+    linkUp: (peer) => {
+      links.add(peer);
+      events.push(`up:${peer}`);
+    },
+    linkDown: (peer) => {
+      links.delete(peer);
+      events.push(`down:${peer}`);
+    },
     refused: (peer) => void events.push(`refused:${peer}`),
     frame: (from, frame) => void frames.push({ from, frame }),
     topic: (frame) => void topics.push(frame),

@@ -227,7 +227,8 @@ export class History {
       if (keepers.join() !== offeredTo) pauseMs = CHECK_MS;
       if (!this.#hasNewRuns && !keepers.includes(self))
         await sleep(Math.random() * STAGGER_PER_MEMBER_MS * members().length, null, { signal, ref: false });
-      [offeredTo, this.#hasNewRuns] = [keepers.join(), false];
+      offeredTo = keepers.join();
+      this.#hasNewRuns = false;
       pauseMs = (await this.#spread(false)) ? MAX_PAUSE_MS : Math.min(2 * pauseMs, MAX_PAUSE_MS);
       dueAtMs = performance.now() + pauseMs;
       if (pauseMs === MAX_PAUSE_MS) pauseMs /= 2;

@@ -22,7 +22,10 @@ const WORKLOADS = RESOURCES.filter((resource) => resource.endsWith(".apps"));
 export async function command({ values, positionals, io }: Invocation<"down">): Promise<number> {
   const kubectl = await Kubectl.open(namespaceOf(positionals[0]!), values["kube-context"], io);
   const place = placeText(kubectl.place);
-  const finish = (text: string): number => (io.stdout.write(`${printable(text)}\n`), EXIT.pass);
+  const finish = (text: string): number => {
+    io.stdout.write(`${printable(text)}\n`);
+    return EXIT.pass;
+  };
   const namespace = await readNamespace(kubectl);
   if (namespace === null) return finish(`${place} does not exist, so there is nothing to remove`);
   const rights = ["delete", "list"].flatMap((verb) => RESOURCES.map((resource): Right => [verb, resource]));

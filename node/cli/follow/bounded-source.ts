@@ -57,7 +57,8 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
       }
     },
     stop() {
-      [hasSignal, isStopDue] = [true, false];
+      hasSignal = true;
+      isStopDue = false;
       deadline.expectEnd();
       return deadline.within(source.stop());
     },

@@ -57,7 +57,8 @@ export class Deadline {
     const last = this.#last;
     const isCountingDown = state === "scheduled" && endsWithinSeconds !== undefined;
     if (isCountingDown || last?.durationSeconds !== durationSeconds || last.phase !== phase) this.#idleTicks = 0;
-    [this.#last, this.#silentTicks] = [summary, 0];
+    this.#last = summary;
+    this.#silentTicks = 0;
     if (hasEnded(summary) || endsWithinSeconds === 0) return this.expectEnd();
     this.#dueAtMs = performance.now() + (endsWithinSeconds === undefined ? this.#overdueMs : endsWithinSeconds * 1000);
     this.#overdueTicks = 0;

@@ -40,7 +40,9 @@ export class RunMessages {
   #untilMs = Number.POSITIVE_INFINITY;
 
   constructor(source: MessageSource, onLetter: (member: string, letter: Letter) => void, note: (text: string) => void) {
-    [this.#source, this.#onLetter, this.#note] = [source, onLetter, note];
+    this.#source = source;
+    this.#onLetter = onLetter;
+    this.#note = note;
     void this.#watchMembers();
   }
 

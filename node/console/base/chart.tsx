@@ -142,7 +142,8 @@ function drawEvents(plot: uPlot, { marks = [], bands = [] }: ChartProps): void {
     if (to > from) ctx.fillRect(from, bbox.top, to - from, bbox.height);
   }
   ctx.font = `600 ${11 * scale}px system-ui, sans-serif`;
-  [ctx.textAlign, ctx.textBaseline] = ["center", "bottom"];
+  ctx.textAlign = "center";
+  ctx.textBaseline = "bottom";
   let takenUntil = 0;
   for (const { atS, label, colour } of marks) {
     const [x, half] = [xOf(atS), ctx.measureText(label).width / 2];

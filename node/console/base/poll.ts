@@ -35,7 +35,10 @@ export function usePoll<T>(path: string | null, intervalMs: number, isAtRest?: (
       try {
         if (typeof result === "string") {
           const isSame = result === lastText;
-          if (!isSame) [value, lastText] = [parsed<T>(result), result];
+          if (!isSame) {
+            value = parsed<T>(result);
+            lastText = result;
+          }
           const usualMs = intervalMs + (1000 * result.length) / CHARS_PER_EXTRA_SECOND;
           delayMs = isSame && isAtRest?.(value!) ? Math.min(MAX_INTERVAL_MS, 2 * delayMs) : usualMs;
         }

@@ -147,7 +147,8 @@ export class Decisions {
       if (isAlone) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
       return known;
     });
-    [this.#sentMs, this.#hasNews] = [nowMs, false];
+    this.#sentMs = nowMs;
+    this.#hasNews = false;
     while (all.length > 0) {
       const frame = { receipts: all.splice(0, MAX_RECEIPTS) };
       // The share of an excluded member may be taken over by one that does not have the decision yet.

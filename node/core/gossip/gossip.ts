@@ -366,7 +366,8 @@ export class Gossip {
     // After a single stall, a vote that is under way must hurry, because its view takes effect at a fixed time.
     const lastingMs = Math.min(this.#lateMs, this.#lateBeforeMs);
     this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * lastingMs);
-    [this.#lateBeforeMs, this.#lateMs] = [this.#lateMs, 0];
+    this.#lateBeforeMs = this.#lateMs;
+    this.#lateMs = 0;
     const peerStatus = this.peerStatus(localMs);
     const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
     const statusOnly: Frame = { peerStatus };

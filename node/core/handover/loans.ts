@@ -61,7 +61,8 @@ export class Loans {
   /** Notes the ranges of a transfer. After a block, the next one may be asked for as soon as VUs wait again. */
   received(ranges: readonly Range[]): void {
     if (!ranges.some((range) => this.isLoan(range))) return;
-    [this.#block, this.#requestedAtMs] = [Math.min(MAX_BLOCK, 2 * this.#block), Number.NEGATIVE_INFINITY];
+    this.#block = Math.min(MAX_BLOCK, 2 * this.#block);
+    this.#requestedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Asks for a block of each pool that VUs wait for. The owners of the planned VUs are asked in turn. */

@@ -86,7 +86,9 @@ export class Reservation {
     const sent = this.#sent();
     const hasExpired = sent.length > 0 && nowMs > sent.at(-1)!.untilMs + HANDOVER.voidAfterMs;
     if (removed === null && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs))) return [];
-    [this.#pair, this.#acknowledged, this.#pending] = [null, null, null];
+    this.#pair = null;
+    this.#acknowledged = null;
+    this.#pending = null;
     this.limits = this.#pools.map(() => NO_LIMIT);
     return removed === "holder" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
@@ -133,7 +135,8 @@ export class Reservation {
 
   acknowledged(from: MemberId, sequence: number): void {
     if (from !== this.#pair?.backup || sequence !== this.#pending?.sequence) return;
-    [this.#acknowledged, this.#pending] = [this.#pending, null];
+    this.#acknowledged = this.#pending;
+    this.#pending = null;
     this.limits = this.#acknowledged.limits;
   }
 

@@ -91,7 +91,11 @@ export class RunHandover {
       this.#reservation.measure(report, atMs, this.#startsMs(run));
       if (isLast) this.#loose = this.#loose.concat(this.orders.flatMap(({ add }) => add));
     }
-    if (isLast) [this.isClosed, this.orders, this.#applied] = [true, [], this.#sequence];
+    if (isLast) {
+      this.isClosed = true;
+      this.orders = [];
+      this.#applied = this.#sequence;
+    }
     if (this.#applied >= this.#awaited) this.#forfeited = [];
   }
 

@@ -44,7 +44,10 @@ function bestMatch(hosts: Readonly<Record<string, string>>, name: string): strin
     if (pattern === name) return replacement;
     const isMatch =
       pattern[0] === "*" && name.endsWith(pattern.slice(1)) && pattern.includes(":") === name.includes(":");
-    if (isMatch && pattern.length > bestLength) [best, bestLength] = [replacement, pattern.length];
+    if (isMatch && pattern.length > bestLength) {
+      best = replacement;
+      bestLength = pattern.length;
+    }
   }
   return best;
 }

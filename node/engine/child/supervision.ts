@@ -36,7 +36,8 @@ export class Restarts {
     this.#endings = monotonicMs() - this.#startedAtMs < STABLE_MS ? this.#endings + 1 : 1;
     if (this.#endings >= MAX_ENDINGS) return false;
     const restart = (): void => {
-      [this.#timer, this.#startedAtMs] = [undefined, monotonicMs()];
+      this.#timer = undefined;
+      this.#startedAtMs = monotonicMs();
       start();
     };
     this.#timer = setTimeout(restart, FIRST_DELAY_MS * 2 ** (this.#endings - 1));

@@ -66,7 +66,8 @@ export class RecentSeconds {
       index: index - i,
     })).reverse();
     this.#seconds = [...this.#seconds, ...added].slice(-RECENT_SECONDS);
-    [this.#counts, this.#durations] = [counts, durations];
+    this.#counts = counts;
+    this.#durations = durations;
   }
 
   /** A thread counts its VU time in ticks, so that time is divided by the span of the ticks and not by a second. */

@@ -32,7 +32,8 @@ function tick(): void {
       if (blockedFromMs === fromMs) blockedFromMs = null;
     });
   }
-  [tickAtMs, tickCpuMs] = [nowMs, nowCpuMs];
+  tickAtMs = nowMs;
+  tickCpuMs = nowCpuMs;
   if (timer === null || nowMs - usedAtMs < IDLE_MS) return;
   clearInterval(timer);
   timer = null;
@@ -49,7 +50,8 @@ export class ReadDelays {
   onSend(nowMs: number): void {
     usedAtMs = nowMs;
     if (timer !== null) return;
-    [tickAtMs, tickCpuMs] = [nowMs, cpuMs()];
+    tickAtMs = nowMs;
+    tickCpuMs = cpuMs();
     timer = setInterval(tick, TICK_MS).unref();
   }
 

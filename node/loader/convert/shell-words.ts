@@ -148,7 +148,8 @@ function splitForCmd(text: string): Command[] {
     else if (character === '"') {
       // Two quotes in a row, within quotes, stand for one.
       commands.add(!isQuoted && quoteAt === at - 1 ? '"' : "", at);
-      [isQuoted, quoteAt] = [!isQuoted, at];
+      isQuoted = !isQuoted;
+      quoteAt = at;
     } else if (!isQuoted && !hasCaret && "\n&|".includes(character)) commands.endCommand();
     else if (!isQuoted && /\s/.test(character)) commands.endWord();
     else if (character !== "\\") commands.add(character, at);

@@ -92,7 +92,9 @@ export function firstLines(text: string): { lines: Line[]; declared?: string } {
     if (declared !== undefined) found.declared = declared;
     else if (!isBlank) found.lines.push({ bytes: bytes.subarray(at), line, text: content!, followsEmptyLine });
     if (found.lines.length === MAX_HEADER_LINES) break;
-    [at, line, followsEmptyLine] = [at + Buffer.byteLength(whole), line + 1, isBlank];
+    at += Buffer.byteLength(whole);
+    line++;
+    followsEmptyLine = isBlank;
   }
   return found;
 }

@@ -52,8 +52,10 @@ class Shape implements Survey {
   #hasValueBeyondHeader = false;
 
   add({ line, count, spans }: CsvScanner): void {
-    if (this.#headerCount === 0) [this.#headerLine, this.#headerCount] = [line, count];
-    else if (!this.firstLines.has(count)) this.firstLines.set(count, line);
+    if (this.#headerCount === 0) {
+      this.#headerLine = line;
+      this.#headerCount = count;
+    } else if (!this.firstLines.has(count)) this.firstLines.set(count, line);
     for (let i = this.width; i < count; i++) {
       if (spans[i]!.valueFrom === spans[i]!.valueTo) continue;
       if (i < this.#headerCount) this.width = i + 1;

@@ -26,7 +26,8 @@ export function awsProfiles(env: NodeJS.ProcessEnv): ReadonlyMap<string, Profile
       if (section !== undefined) {
         const [, name] = heading.exec(section) ?? [];
         if (name !== undefined && !profiles.has(name)) profiles.set(name, new Map());
-        [profile, isNested] = [name === undefined ? null : profiles.get(name)!, false];
+        profile = name === undefined ? null : profiles.get(name)!;
+        isNested = false;
       } else if (key !== undefined && !(isNested && /^\s/.test(line))) {
         // The indented lines below a key without a value are the settings of one service.
         isNested = value === "";

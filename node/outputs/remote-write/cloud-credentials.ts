@@ -70,7 +70,8 @@ export function tokenService(
         body: form ? String(form) : null,
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
-      [status, text] = [statusCode, await body.text()];
+      status = statusCode;
+      text = await body.text();
     } catch (error) {
       const check = proxy === null ? "the network policy" : "the proxy and NO_PROXY";
       const problem = `cannot be reached for credentials${throughText(proxy)} (${(error as Error).message})`;

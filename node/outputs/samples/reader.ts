@@ -84,7 +84,9 @@ export class SampleReader {
       try {
         const page = await this.#source.read(id, after, isFinal);
         const taken = await this.#take(page.batches);
-        [after, total, failures] = [page.next, Math.max(total, page.total), 0];
+        after = page.next;
+        total = Math.max(total, page.total);
+        failures = 0;
         received += taken ? page.count : 0;
         if (page.isLast || (isFinal && page.batches.length === 0)) break;
         if (page.hasMore || isFinal) continue;

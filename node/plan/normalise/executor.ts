@@ -114,7 +114,8 @@ function poissonOf({ stages = [] }: ScenarioOptions, spec: RateCurveSpec): Pick<
   for (const [i, { durationMs, targetPerSecond }] of spec.stages.entries()) {
     const within = ((rate + targetPerSecond) / 2) * (durationMs / 1000);
     if (stages[i]?.arrivals === "poisson") poisson.push([due, due + within]);
-    [due, rate] = [due + within, targetPerSecond];
+    due += within;
+    rate = targetPerSecond;
   }
   // A run that is scaled up has more arrivals than its stages.
   if (stages.at(-1)?.arrivals === "poisson") poisson.push([due, Number.MAX_SAFE_INTEGER]);

@@ -150,7 +150,8 @@ export class Selectable {
     if (name !== undefined) {
       const named = this.#selectName(name, { requests, where }, noun === undefined ? "" : ` among its ${noun}`);
       if (!named.ok) return named;
-      [requests, where] = [[named.value], `the step ${named.value.step.name}`];
+      requests = [named.value];
+      where = `the step ${named.value.step.name}`;
     } else if (noun !== undefined) where += `, among its ${noun},`;
     for (const [tag, value] of Object.entries(tags)) {
       if (["scenario", "name", "check", ...OUTCOME_TAGS].includes(tag)) continue;
@@ -161,7 +162,8 @@ export class Selectable {
         const examples = [...new Set(requests.map(templateOf))].flatMap((each) => [...this.#values.examplesOf(each)]);
         return bad(`selects ${tag}:${value}, which ${where} never has${hintFor(value, new Set(examples))}`);
       }
-      [requests, where] = [matching, `${where} with ${tag}:${value}`];
+      requests = matching;
+      where = `${where} with ${tag}:${value}`;
     }
     return good({ requests, where });
   }

@@ -187,15 +187,18 @@ export class LateBacklog {
   /** Removes the oldest arrival and returns it. */
   shift(): Arrival {
     const arrival = this.#arrivals[this.#first++]!;
-    if (2 * this.#first >= this.#arrivals.length)
-      [this.#arrivals, this.#first] = [this.#arrivals.slice(this.#first), 0];
+    if (2 * this.#first >= this.#arrivals.length) {
+      this.#arrivals = this.#arrivals.slice(this.#first);
+      this.#first = 0;
+    }
     return arrival;
   }
 
   /** Removes the arrivals for which `isRemoved` is true, and returns them. */
   remove(isRemoved: (k: number) => boolean): Arrival[] {
     const all = this.#arrivals.slice(this.#first);
-    [this.#arrivals, this.#first] = [all.filter(({ k }) => !isRemoved(k)), 0];
+    this.#arrivals = all.filter(({ k }) => !isRemoved(k));
+    this.#first = 0;
     return all.filter(({ k }) => isRemoved(k));
   }
 

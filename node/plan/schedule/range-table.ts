@@ -142,7 +142,9 @@ export class RangeTable {
     if (version === this.#version) return this.#held;
     const held: number[] = [];
     for (let vu = 0; vu < this.#holders.length; vu++) if (this.#holders[vu] !== 0) held.push(vu);
-    [this.#held, this.#open, this.#version] = [held, [...held], version];
+    this.#held = held;
+    this.#open = [...held];
+    this.#version = version;
     return held;
   }
 

@@ -189,10 +189,12 @@ function multiplyCurve({ startPerSecond, stages }: RateCurveSpec, factors: reado
         { durationMs: change.fromMs - lastMs, targetPerSecond: rate * factor },
         { durationMs: 0, targetPerSecond: rate * change.factor },
       );
-      [lastMs, factor] = [change.fromMs, change.factor];
+      lastMs = change.fromMs;
+      factor = change.factor;
     }
     cut.push({ durationMs: endMs - lastMs, targetPerSecond: targetPerSecond * factor });
-    [beginMs, from] = [endMs, targetPerSecond];
+    beginMs = endMs;
+    from = targetPerSecond;
   }
   return { startPerSecond: startPerSecond * first, stages: cut };
 }

@@ -66,7 +66,10 @@ export class Stream implements Stamp {
   /** Returns the payload of a request with a stamp of the present time. */
   stamped({ body, message }: PreparedRequest): Buffer {
     // Out of order, two messages with one number would look like duplicates, so a new stream begins after a failure.
-    if (!this.#isConfirmed && !this.#isOrdered) [this.stream, this.sequence] = [newStreamId(), 0];
+    if (!this.#isConfirmed && !this.#isOrdered) {
+      this.stream = newStreamId();
+      this.sequence = 0;
+    }
     this.#isConfirmed = false;
     this.atMs = this.#nowMs();
     if (message!.stamp === "start") {

@@ -133,7 +133,11 @@ export class Opening implements Opener, Carrier {
     const isErrorStatus = error === null && status >= FIRST_SAMPLED_STATUS;
     const cause = error ?? errorDetail(isErrorStatus ? "refused" : "protocol", answer);
     call.takeTraffic(this.#connection);
-    if (error === null) [call.status, call.received, call.firstByteMs] = [status, body, monotonicMs()];
+    if (error === null) {
+      call.status = status;
+      call.received = body;
+      call.firstByteMs = monotonicMs();
+    }
     this.#owner.onNotOpened(cause);
     // As with HTTP, an error status is a response, which the step may even expect.
     if (isErrorStatus) call.succeed(monotonicMs());

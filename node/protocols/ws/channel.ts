@@ -157,7 +157,10 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     this.#timer = null;
     this.#openingMs = nowMs;
     this.#dropUnread();
-    if (settingsOf(call.request).hasHandshake) [this.#opener, this.#series] = [call.request, call.sink.series!];
+    if (settingsOf(call.request).hasHandshake) {
+      this.#opener = call.request;
+      this.#series = call.sink.series!;
+    }
     Opening.start(call, this.#opener, this.#destinationOf(this.#opener), this);
   }
 

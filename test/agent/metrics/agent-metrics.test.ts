@@ -54,8 +54,12 @@ function measured(run: string): Measured {
 }
 
 beforeEach(() => {
-  [nowMs, members, running, asked] = [START, 3, [], []];
-  [records, steps] = [new Map(), {}];
+  nowMs = START;
+  members = 3;
+  running = [];
+  asked = [];
+  records = new Map();
+  steps = {};
   metrics = new AgentMetrics({
     version: "1.2.3",
     detail: "auto",
@@ -276,7 +280,8 @@ describe("in a large swarm", () => {
     first(false);
     await gathered();
     assert.deepEqual([asked, values("loadswarm_swarm_requests_total")], [[], []]);
-    [members, running] = [1, [measured("small")]];
+    members = 1;
+    running = [measured("small")];
     await gathered();
     assert.deepEqual([asked, values("loadswarm_swarm_requests_total")], [[], []]);
   });

@@ -51,8 +51,11 @@ it("logs that stall do not cost the final summary", async () => {
 it("a stop is sent while a poll stalls, and the deadline then counts from the stop", async () => {
   let [polls, stops] = [0, 0];
   const { end } = await follow([], (io) => ({
-    summary: async () =>
-      ++polls === 1 ? running({ endsWithinSeconds: 3600 }) : (polls === 2 && setImmediate(() => io.interrupt()), NEVER),
+    summary: async () => {
+      if (++polls === 1) return running({ endsWithinSeconds: 3600 });
+      if (polls === 2) setImmediate(() => io.interrupt());
+      return NEVER;
+    },
     stop: async () => void stops++,
   }));
   assert.deepEqual([stops, end.exitCode], [1, 112]);

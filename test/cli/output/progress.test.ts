@@ -15,8 +15,10 @@ function seen(text: string): string[] {
   let [row, column, wraps] = [0, 0, true];
   const put = (at: number, rest: string) => (lines[row] = (lines[row] ?? "").slice(0, at).padEnd(at) + rest);
   for (const [, count, command, character] of text.matchAll(/\x1b\[(\??\d*)([A-Za-z])|([^])/g)) {
-    if (character === "\n") [row, column] = [row + 1, 0];
-    else if (character !== undefined) {
+    if (character === "\n") {
+      row = row + 1;
+      column = 0;
+    } else if (character !== undefined) {
       if (column === COLUMNS) [row, column] = wraps ? [row + 1, 0] : [row, column - 1];
       put(column, character + (lines[row] ?? "").slice(column + 1));
       column++;

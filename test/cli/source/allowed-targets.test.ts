@@ -10,7 +10,10 @@ import { temporaryFolder } from "../../support/cli.ts";
 const PLAN = { targets: ["http://192.0.2.1:80"] };
 function terminal(answer, env = { XDG_CONFIG_HOME: temporaryFolder() }) {
   const questions = [];
-  const ask = async (question) => (questions.push(question), answer);
+  const ask = async (question) => {
+    questions.push(question);
+    return answer;
+  };
   return { env, questions, stderr: { write() {} }, ask: answer === null ? undefined : ask };
 }
 

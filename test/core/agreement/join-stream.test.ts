@@ -57,7 +57,10 @@ function agreedAfterMs(seed: number): number {
       const frame = agreement.takeUpdates();
       for (const other of all) {
         if (other === one) continue;
-        const hear = () => (other.agreement.heard(one.id, nowMs, Infinity), other.agreement.take(frame, nowMs));
+        const hear = () => {
+          other.agreement.heard(one.id, nowMs, Infinity);
+          return other.agreement.take(frame, nowMs);
+        };
         other.hears.push({ atMs: ms + random.integer(0, MAX_DELAY_MS), hear });
       }
     }

@@ -152,11 +152,11 @@ describe("a run that waits for agents", () => {
     const hear = (nowMs: number) => a.handle({ kind: "frame", from: "x", frame: { peerStatus } }, nowMs);
     hear(NOW);
     const { id } = published(publish(a, plan(10, 10))).run.spec;
-    const startAtMs = (nowMs: number) => (
-      hear(nowMs),
-      a.handle({ kind: "wake" }, nowMs),
-      a.runs.get(id)!.control.startAtMs
-    );
+    const startAtMs = (nowMs: number) => {
+      hear(nowMs);
+      a.handle({ kind: "wake" }, nowMs);
+      return a.runs.get(id)!.control.startAtMs;
+    };
     assert.deepEqual([NOW, NOW + PULL_EVERY_MS - 1].map(startAtMs), [null, null]);
     assert.ok(startAtMs(NOW + 2 * PULL_EVERY_MS)! > NOW, "the run starts once the switch has failed");
   });

@@ -43,7 +43,8 @@ export class Solo {
   wait(ms) {
     const untilMs = this.nowMs + ms;
     while (this.#wakeAtMs <= untilMs) {
-      [this.nowMs, this.#wakeAtMs] = [Math.max(this.nowMs, this.#wakeAtMs), Infinity];
+      this.nowMs = Math.max(this.nowMs, this.#wakeAtMs);
+      this.#wakeAtMs = Infinity;
       this.#handle({ kind: "wake" });
     }
     this.nowMs = untilMs;

@@ -18,7 +18,13 @@ const trusted = getCACertificates("default");
 before(() => setDefaultCACertificates([...trusted, CERTIFICATE]));
 after(() => setDefaultCACertificates(trusted));
 
-const echo = (count) => (socket) => socket.on("error", () => {}).on("data", (line) => (count(), socket.write(line)));
+const echo = (count) => (socket) =>
+  socket
+    .on("error", () => {})
+    .on("data", (line) => {
+      count();
+      socket.write(line);
+    });
 const broker = (count) => (socket) => {
   const packets = parser().on("packet", ({ cmd, messageId }) => {
     if (cmd === "connect") socket.write(generate({ cmd: "connack", returnCode: 0 }));
@@ -30,14 +36,26 @@ const broker = (count) => (socket) => {
 };
 function udpEcho(count) {
   const socket = createSocket("udp4");
-  socket.on("message", (bytes, { port, address }) => (count(), socket.send(bytes, port, address)));
+  socket.on("message", (bytes, { port, address }) => {
+    count();
+    socket.send(bytes, port, address);
+  });
   return Object.assign(socket, { listen: socket.bind });
 }
 
 const line = { body: "x\n", message: { awaitsReply: true } };
 const publish = { body: "x", message: { awaitsReply: true, mqtt: { topic: "t", qos: 1, retain: false } } };
 const PROTOCOLS = [
-  ...CLIENTS.map(({ name, http, plain }) => [name, "http", { http }, (count) => plain((_, to) => (count(), to.end()))]),
+  ...CLIENTS.map(({ name, http, plain }) => [
+    name,
+    "http",
+    { http },
+    (count) =>
+      plain((_, to) => {
+        count();
+        to.end();
+      }),
+  ]),
   ["TCP", "tcp", line, (count) => createServer(echo(count))],
   ["TLS", "tls", line, (count) => createTlsServer({ key: KEY, cert: CERTIFICATE }, echo(count))],
   ["UDP", "udp", line, udpEcho],

@@ -13,7 +13,10 @@ import { forSeeds } from "../../support/random.ts";
 async function dialled(options, answer = ["::1", "127.0.0.3", "127.0.0.2"]) {
   let asked = 0;
   const addresses = answer.map((address) => ({ address, family: isIP(address) }));
-  const guard = new TargetGuard({ loopbackOnly: true }, (_, done) => (asked++, done(null, addresses)));
+  const guard = new TargetGuard({ loopbackOnly: true }, (_, done) => {
+    asked++;
+    done(null, addresses);
+  });
   const book = new AddressBook("a.test", guard, () => [], new ConnectionRules(options));
   const chosen = [];
   while (chosen.length < 4)

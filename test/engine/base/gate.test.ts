@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gateOf } from "../support.ts";
 
-const named = (name: string, went: string[], act = () => {}) => ({ resume: () => void (went.push(name), act()) });
+const named = (name: string, went: string[], act = () => {}) => ({
+  resume: () => {
+    went.push(name);
+    act();
+  },
+});
 
 test("each waiter schedules a turn, and waiters are released in arrival order up to the limit", () => {
   const went: string[] = [];

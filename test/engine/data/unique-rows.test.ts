@@ -145,7 +145,10 @@ test("a range never hands out a spare number, and both kinds still reach every r
   held.add({ pool: 0, vu: 0, from: 1e7, to: 2e7 }, 0);
   const lists = [held, lost].map((table) => {
     const numbers = new ScriptNumbers(table);
-    return Array.from({ length: 500 }, (_, i) => (numbers.mustWait(0), numbers.take(i)));
+    return Array.from({ length: 500 }, (_, i) => {
+      numbers.mustWait(0);
+      return numbers.take(i);
+    });
   });
   assert.deepEqual([new Set(lists.flat()).size, Math.max(...lists.flat())], [1000, 1e7 + 999]);
   for (const list of lists) assert.equal(new Set(list.map((number) => number % 10)).size, 10);

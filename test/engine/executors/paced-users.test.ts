@@ -8,7 +8,10 @@ import { planOf, run, scenario, startTarget, step } from "../support.ts";
 test("a start that a timer delayed keeps the rhythm, and a long iteration is not made up for", () => {
   const paced = new PacedUsers(1_000);
   const user = { dueMs: Number.NEGATIVE_INFINITY, isPaced: false };
-  const dueTimes = [0, 1_002, 3_500].map((nowMs) => (paced.onStart(user, nowMs), user.dueMs));
+  const dueTimes = [0, 1_002, 3_500].map((nowMs) => {
+    paced.onStart(user, nowMs);
+    return user.dueMs;
+  });
   assert.deepEqual(dueTimes, [1_000, 2_000, 4_500]);
   const released = [];
   for (const nowMs of [4_499, 4_500, 9_000]) paced.release(nowMs, () => released.push(nowMs));

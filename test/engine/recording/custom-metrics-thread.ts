@@ -18,5 +18,9 @@ function record(message) {
 
 // The metrics are recorded before the thread sees the message, because it may report the run as finished at once.
 const on = parentPort.on.bind(parentPort);
-parentPort.on = (event, listener) => on(event, (message) => (record(message), listener(message)));
+parentPort.on = (event, listener) =>
+  on(event, (message) => {
+    record(message);
+    listener(message);
+  });
 await import("../../../node/engine/threads/worker.ts");

@@ -46,13 +46,21 @@ const probeOf = (facts) => `
 
 async function listen(t, host, path) {
   const seen = [];
-  const handle = (request, response) => (seen.push(request.url), response.end());
+  const handle = (request, response) => {
+    seen.push(request.url);
+    response.end();
+  };
   const [tcp, unix, udp] = [createServer(handle), createServer(handle), createSocket("udp4")];
   const server = { seen, connections: 0 };
   for (const each of [tcp, unix]) each.on("connection", () => server.connections++);
   udp.on("message", (bytes) => seen.push(`${bytes}`));
   await Promise.all([tcp.listen(0, host), unix.listen(path), udp.bind(0, host)].map((each) => once(each, "listening")));
-  t.after(() => [tcp, unix, udp].forEach((each) => (each.close(), each.closeAllConnections?.())));
+  t.after(() =>
+    [tcp, unix, udp].forEach((each) => {
+      each.close();
+      return each.closeAllConnections?.();
+    }),
+  );
   return Object.assign(server, { at: { host, port: tcp.address().port, udpPort: udp.address().port } });
 }
 

@@ -29,7 +29,10 @@ function iterate(iterations, responses, flow, more) {
   const { series } = context.arena;
   const intern = series.intern.bind(series);
   let interned = 0;
-  series.intern = (...all) => (interned++, intern(...all));
+  series.intern = (...all) => {
+    interned++;
+    return intern(...all);
+  };
   const runner = new FlowRunner(compileFlows(plan)[0], context);
   for (let k = 0; k < iterations; k++) runner.iterationOf(k, 0, k, () => {}).begin(null, monotonicMs());
   return { memory: context.memory, interned };
@@ -84,9 +87,10 @@ test("each failure is listed once, with its reason and a sample of what the targ
 
 test("a header that one data row makes unsendable is named, and the other row is sent", async () => {
   const users = [];
-  await using target = await startTarget(
-    (request, response) => (users.push(request.headers["x-user"]), response.end()),
-  );
+  await using target = await startTarget((request, response) => {
+    users.push(request.headers["x-user"]);
+    response.end();
+  });
   const data = { d: { fields: ["u"], rows: [["José"], ["Łukasz"]] } };
   const plan = parsed(target.url, [{ name: "h", get: "/", headers: { a: "1", "x-user": "{{ u }}" } }], { data });
   const memory = await runAlone(plan, 0, { guard, iterations: 2 });
@@ -107,7 +111,13 @@ test("credentials that the target echoes are not recorded", async () => {
 
 test("repeated failures are sampled once and look up no key again", () => {
   let samples = 0;
-  const response = { status: 500, sample: () => (samples++, Buffer.from("oops")) };
+  const response = {
+    status: 500,
+    sample: () => {
+      samples++;
+      return Buffer.from("oops");
+    },
+  };
   const { memory, interned } = iterate(100, { "/": response }, [{ get: "/", expect: { status: 200 } }]);
   assert.deepEqual([failuresOf(memory)[0].count, samples, interned], [100, 1, 3]);
 });

@@ -62,7 +62,10 @@ describe("a journey on three agents", () => {
   before(async () => {
     target = await startRecorder({
       "/login": { token: "from-setup" },
-      "/session": (response, { url }) => (response.setHeader("set-cookie", `vu=${url.split("?")[1]}`), ""),
+      "/session": (response, { url }) => {
+        response.setHeader("set-cookie", `vu=${url.split("?")[1]}`);
+        return "";
+      },
     });
     const agents = [];
     for (const name of AGENTS) {

@@ -105,10 +105,16 @@ export async function assertFaults(broker, step: object, settings: object, { res
   const actions = {
     "/freeze": () => broker.freeze(),
     "/thaw": () => broker.thaw(),
-    "/kill-soon": async () => (await broker.freeze(), void setTimeout(() => broker.kill(), 500)),
+    "/kill-soon": async () => {
+      await broker.freeze();
+      return void setTimeout(() => broker.kill(), 500);
+    },
     "/restart": () => broker.restart(),
   };
-  await using control = await startTarget(async ({ url }, response) => (await actions[url](), response.end()));
+  await using control = await startTarget(async ({ url }, response) => {
+    await actions[url]();
+    response.end();
+  });
   const send = (name, more = {}) => ({ ...step, name, ...more });
   // Each pause outlasts the backoff that the failures before it have caused.
   const flow = [

@@ -19,7 +19,8 @@ let errors: unknown[];
 
 beforeEach(async () => {
   collector = await Collector.start();
-  [events, errors] = [[], []];
+  events = [];
+  errors = [];
 });
 afterEach(() => collector[Symbol.asyncDispose]());
 

@@ -15,7 +15,10 @@ import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 
 const folder = temporaryFolder();
-const write = (name, content) => (writeFileSync(join(folder, name), content), join(folder, name));
+const write = (name, content) => {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+};
 const TOKEN = write("token", "jwt\n");
 const EXPIRATION = "2999-01-01T00:00:00Z";
 

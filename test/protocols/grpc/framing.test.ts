@@ -15,7 +15,10 @@ test("messages are the same wherever the stream is cut", () => {
     );
     const bytes = Buffer.concat(sent.map((message) => framed(message, random.pick([undefined, "gzip"]))));
     const [reader, received] = [new MessageReader(), []];
-    const take = (message) => (received.push(Buffer.from(message)), null);
+    const take = (message) => {
+      received.push(Buffer.from(message));
+      return null;
+    };
     for (let at = 0; at < bytes.length;)
       assert.equal(reader.read(response, bytes.subarray(at, (at += random.pick([1, 2, 5, 7, 400]))), take), null);
     assert.deepEqual([received, reader.isWithinMessage, keptBytes()], [sent, false, 0]);

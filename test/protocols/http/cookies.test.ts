@@ -115,6 +115,9 @@ test("max-age counts from when a cookie was set, however often it is sent", (t) 
   t.mock.timers.enable({ apis: ["Date"] });
   const jar = new CookieJar();
   jar.store(new URL(HOST), ["a=b; max-age=1"]);
-  const sent = [1, 2, 3].map(() => (t.mock.timers.tick(400), jar.headerFor(new URL(HOST))));
+  const sent = [1, 2, 3].map(() => {
+    t.mock.timers.tick(400);
+    return jar.headerFor(new URL(HOST));
+  });
   assert.deepEqual(sent, ["a=b", "a=b", null]);
 });

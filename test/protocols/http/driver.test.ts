@@ -237,7 +237,12 @@ test("an aborted request reports what was sent, and its sink is never called", a
 
 test("a request that may no longer begin when its connection opens is not sent, and its sink is notified once", async () => {
   let requests = 0;
-  await using target = await listen(http((_, response) => void (requests++, response.end("ok"))));
+  await using target = await listen(
+    http((_, response) => {
+      requests++;
+      response.end("ok");
+    }),
+  );
   using driver = setUp();
   const request = requestTo(`http://127.0.0.1:${target.port}`);
   const events: string[] = [];
@@ -245,7 +250,10 @@ test("a request that may no longer begin when its connection opens is not sent, 
     driver.send(request, {
       onSettled: () => events.push("settled"),
       mayBegin: () => false,
-      onDeferred: () => void (events.push("held"), held()),
+      onDeferred: () => {
+        events.push("held");
+        held();
+      },
     });
     assert.deepEqual(events, [], "before it was connected");
   });

@@ -87,9 +87,10 @@ describe("a redirect", () => {
       const paths: string[] = [];
       const moved = `HTTP/1.1 302 x\r\nlocation: ${location.toString("latin1")}\r\ncontent-length: 0\r\n\r\n`;
       await using target = await listen(
-        onRequest(
-          (socket, head, nth) => void (paths.push(head.split(" ")[1]!), socket.write(nth === 1 ? moved : OK, "latin1")),
-        ),
+        onRequest((socket, head, nth) => {
+          paths.push(head.split(" ")[1]!);
+          socket.write(nth === 1 ? moved : OK, "latin1");
+        }),
       );
       using client = clientOf();
       await client.settle(requestTo(target.origin, { http: following(1, target.origin) }));

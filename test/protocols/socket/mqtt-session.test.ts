@@ -7,7 +7,10 @@ import { writeStamp } from "../../../node/protocols/socket/stamp.ts";
 
 function setUp(isResumed, ...filters) {
   const [session, counts] = [new Session(isResumed), {}];
-  const subscribe = (filter) => ((counts[filter] = 0), session.subscribe(filter, () => counts[filter]++));
+  const subscribe = (filter) => {
+    counts[filter] = 0;
+    return session.subscribe(filter, () => counts[filter]++);
+  };
   filters.forEach(subscribe);
   const send = (topic, sequence, more = {}) => {
     const payload = Buffer.alloc(40);

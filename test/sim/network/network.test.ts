@@ -247,7 +247,12 @@ describe("an agent that", () => {
 
 it("new agents discover each other, but discover another realm only after a merge", () => {
   const recorders: Recorder[] = [];
-  const world = new World(3, { make: () => (recorders.push(new Recorder()), recorders.at(-1)!) });
+  const world = new World(3, {
+    make: () => {
+      recorders.push(new Recorder());
+      return recorders.at(-1)!;
+    },
+  });
   const near = [world.join(), world.join()];
   const far = world.joinApart(2);
   world.runFor(10_000);

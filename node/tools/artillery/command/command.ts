@@ -17,7 +17,10 @@ const SUBCOMMANDS: Readonly<Record<string, { summary: string; argument: string; 
 };
 
 export async function command([name = "help", ...argv]: readonly string[], io: Io): Promise<number> {
-  const print = (text: string): number => (io.stdout.write(text), EXIT.pass);
+  const print = (text: string): number => {
+    io.stdout.write(text);
+    return EXIT.pass;
+  };
   if (["help", "--help", "-h"].includes(name)) return print(helpOf(argv[0] ?? ""));
   if (["version", "--version", "-V", "-v"].includes(name))
     return print(`Artillery: ${ARTILLERY_VERSION} (loadswarm ${ownVersion()})\n`);

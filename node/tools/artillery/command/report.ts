@@ -128,7 +128,8 @@ export class Periods {
     const startMs = summary.startedAt === null ? toMs : Date.parse(summary.startedAt);
     const period = periodOf(totals, Math.min(toMs, Math.max(this.#fromMs, startMs)), toMs);
     this.#periods.push({ ...period, period: String(period.period) });
-    [this.#before, this.#fromMs] = [now, toMs + 1];
+    this.#before = now;
+    this.#fromMs = toMs + 1;
   }
 }
 

@@ -152,7 +152,13 @@ export class User implements Iteration, Owner {
   /** Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void {
     const cancel = (): void => void (this.#waits.delete(timer) && clearTimeout(timer));
-    const timer = setTimeout(() => (cancel(), this.isOver || callback()), Math.min(delayMs, MAX_TIMER_MS));
+    const timer = setTimeout(
+      () => {
+        cancel();
+        if (!this.isOver) callback();
+      },
+      Math.min(delayMs, MAX_TIMER_MS),
+    );
     this.#waits.add(timer);
     return cancel;
   }

@@ -69,7 +69,10 @@ async function converse(written: Loose, link: Link, user: User): Promise<void> {
   if (!waits) return;
   const text = await new Promise<string | null>((resolve) => {
     const cancel = user.after((Number(config["timeout"] || config["ws"]?.timeout) || 10) * 1000, () => resolve(null));
-    link.socket.once("message", (data: Buffer) => (cancel(), resolve(data.toString())));
+    link.socket.once("message", (data: Buffer) => {
+      cancel();
+      resolve(data.toString());
+    });
   });
   if (text === null) throw new Failure(NAME, "response timeout");
   metrics.count("websocket.messages_received");

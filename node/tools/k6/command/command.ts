@@ -65,7 +65,10 @@ async function dispatch(name: string, argv: readonly string[], io: Io): Promise<
   const flags = [...subcommand.flags, ...GLOBAL_FLAGS];
   const ours = name === "run" ? await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io) : null;
   const parsed = parseFlags(`k6 ${name}`, flags, ours?.rest ?? argv, io);
-  const print = (text: string): number => (io.stdout.write(text), EXIT.pass);
+  const print = (text: string): number => {
+    io.stdout.write(text);
+    return EXIT.pass;
+  };
   if (parsed.given.has("help")) return print(help(name, subcommand));
   const [source, extra] = subcommand.argument === undefined ? [undefined, ...parsed.positionals] : parsed.positionals;
   const seeHelp = `See: loadswarm k6 ${name} --help`;

@@ -53,7 +53,8 @@ function makeRepeatable(): () => Promise<void> {
   Math.random = () => hash("sha256", String(drawn++), "buffer").readUIntBE(0, 6) / 2 ** 48;
   Date.now = () => now() + shiftMs;
   return async () => {
-    [drawn, shiftMs] = [0, CLOCK_SHIFT_MS];
+    drawn = 0;
+    shiftMs = CLOCK_SHIFT_MS;
     // `new Date()` reads the real clock.
     await sleep(2);
   };

@@ -95,7 +95,10 @@ async function run(main: LocustMain, started: Started, destination: Destination,
       beside: (run) => maxWait.watch(run, reporter.followOptions.beside!(run)),
       locustReporter: reporter,
       endsWithVerdict: true,
-      afterRun: async (summary) => ((code = await reporter.end()), isComplete(summary)),
+      afterRun: async (summary) => {
+        code = await reporter.end();
+        return isComplete(summary);
+      },
       exitCodeOf: (summary, usual) => (maxWait.hasGivenUp ? 1 : isComplete(summary) ? code : usual),
       reasonsOf: (summary) => (isComplete(summary) && code !== EXIT.pass ? [`Locust's exit code is ${code}`] : []),
     }),

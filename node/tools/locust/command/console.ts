@@ -113,7 +113,10 @@ class Runs {
       );
       const source = await this.swarm.start(startingWith(this.#values.agents, loaded), loaded.plan.name, loaded.blobs);
       this.ended = finish(source)
-        .catch((error: Error) => (this.#io.stderr.write(`loadswarm: ${error.message}\n`), EXIT.internal))
+        .catch((error: Error) => {
+          this.#io.stderr.write(`loadswarm: ${error.message}\n`);
+          return EXIT.internal;
+        })
         .then((code) => {
           this.incompleteCode = code === EXIT.pass ? null : code;
           this.#isBusy = false;

@@ -74,7 +74,10 @@ export async function followAsMaster<L extends LoadedPlan>(
   const following: FollowOptions = {
     ...options,
     beside: reporter.followOptions.beside,
-    afterRun: async () => ((code = await reporter.end()), false),
+    afterRun: async () => {
+      code = await reporter.end();
+      return false;
+    },
     exitCodeOf: (_summary, usual) =>
       code !== 0 && [EXIT.pass, EXIT.stoppedByPerson].includes(usual as 0) ? code : usual,
     reasonsOf: () => (code === 0 ? [] : [`Locust's exit code is ${code}`]),

@@ -11,7 +11,9 @@ export class MaxWait {
 
   /** As in Locust, 0 seconds mean no limit. */
   constructor(agents: number, seconds: number, io: Io) {
-    [this.#agents, this.#seconds, this.#io] = [agents, seconds, io];
+    this.#agents = agents;
+    this.#seconds = seconds;
+    this.#io = io;
   }
 
   /** Returns `companion` with the watch added to it. */

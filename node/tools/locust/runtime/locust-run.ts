@@ -47,8 +47,12 @@ export class LocustRun implements ChildTest {
   constructor(run: string, plan: Plan, inputs: RunInputs, options: LocustRunOptions) {
     const { python, workers } = options;
     const { cwd, env, settings, shown, remove } = createWorkspace(plan, inputs.files, python);
-    [this.#run, this.#plan, this.#options, this.#settings] = [run, plan, options, settings];
-    [this.shown, this.remove] = [shown, remove];
+    this.#run = run;
+    this.#plan = plan;
+    this.#options = options;
+    this.#settings = settings;
+    this.shown = shown;
+    this.remove = remove;
     this.#schedule = new UserSchedule(plan);
     this.metered = this.#schedule.metered;
     this.command = pythonCommand({

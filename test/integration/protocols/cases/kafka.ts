@@ -34,7 +34,15 @@ async function startRelay(host, port, toPort) {
   });
   await once(server.listen(port, host), "listening");
   const cut = () => sockets.forEach((socket) => socket.destroy());
-  return { port: server.address().port, sockets, cut, [Symbol.dispose]: () => (cut(), server.close()) };
+  return {
+    port: server.address().port,
+    sockets,
+    cut,
+    [Symbol.dispose]: () => {
+      cut();
+      server.close();
+    },
+  };
 }
 
 async function countsOnThreeAgents(kafka, swarm) {
@@ -104,7 +112,10 @@ async function checksAdvertisedAddress(kafka) {
 async function resumesAfterLostConnection(kafka) {
   await kafka.create("resumed");
   using relay = await startRelay("127.0.0.1", 0, Number(new URL(kafka.renamedUrl).port));
-  await using control = await startTarget((_, response) => (relay.cut(), response.end()));
+  await using control = await startTarget((_, response) => {
+    relay.cut();
+    response.end();
+  });
   const publish = (name) => ({ loop: { count: 5 }, flow: [{ publish: "resumed", size: 64, to: kafka.url, name }] });
   const subscribe = (name) => ({ subscribe: "resumed", name });
   // The second five records are written while the VU has no subscription.

@@ -62,7 +62,10 @@ async function startProxy(kafka, highest = {}) {
     sources,
     plan: { target: `kafka://${relay.address}`, hosts: { "kafka.test": relay.address } },
     // A fetch that has reached the broker would still get the next record.
-    hold: () => ((gate = Promise.withResolvers()), until("a fetch is held", () => held > 0)),
+    hold: () => {
+      gate = Promise.withResolvers();
+      return until("a fetch is held", () => held > 0);
+    },
     resume: () => gate.resolve(),
     untilFetched: (count) => until(`${count} records are fetched`, () => fetched.split("<~ls").length > count),
   };
@@ -77,7 +80,13 @@ async function countsReordered(kafka) {
   const highest = { [PRODUCE]: 5, [FETCH]: 6, [LIST_OFFSETS]: 2, [METADATA]: 5 };
   using proxy = await startProxy(kafka, highest);
   const flow = [{ subscribe: "wide", name: "read" }, act("hold"), publish("wide", 300), act("resume"), LINGER];
-  const actions = { hold: proxy.hold, resume: () => (proxy.resume(), proxy.untilFetched(300)) };
+  const actions = {
+    hold: proxy.hold,
+    resume: () => {
+      proxy.resume();
+      return proxy.untilFetched(300);
+    },
+  };
   const only = oneFlow(flow, { http: { localAddresses: ["127.0.0.5"] } });
   const summary = await runWith(kafka, actions, { ...proxy.plan, scenarios: { only } });
   assertErrors(summary, {});
@@ -114,7 +123,10 @@ async function goesOnAfterDeletedRecords(kafka) {
   using proxy = await startProxy(kafka);
   const actions = {
     first: () => proxy.untilFetched(4).then(proxy.hold),
-    trim: async () => (await kafka.deleteBefore("trimmed", 15), proxy.resume()),
+    trim: async () => {
+      await kafka.deleteBefore("trimmed", 15);
+      return proxy.resume();
+    },
   };
   const again = { subscribe: "trimmed", name: "again" };
   const flow = [

@@ -45,7 +45,10 @@ async function startPeer({ port }, clientId, filters, { clean = true, qos = 0 } 
     if (cmd === "publish") counts[topic] = (counts[topic] ?? 0) + 1;
     else packets.emit(cmd);
   });
-  const ask = (packet, reply) => (socket.write(generate(packet)), once(packets, reply));
+  const ask = (packet, reply) => {
+    socket.write(generate(packet));
+    return once(packets, reply);
+  };
   await ask({ cmd: "connect", clientId, clean, keepalive: 0 }, "connack");
   await ask({ cmd: "subscribe", messageId: 1, subscriptions: filters.map((topic) => ({ topic, qos })) }, "suback");
   return {

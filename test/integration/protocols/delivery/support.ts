@@ -65,7 +65,10 @@ export async function startRelay(brokerPort: number, join) {
     address: `127.0.0.1:${server.address().port}`,
     clients,
     cut,
-    [Symbol.dispose]: () => (cut(), server.close()),
+    [Symbol.dispose]: () => {
+      cut();
+      server.close();
+    },
   };
 }
 

@@ -26,7 +26,11 @@ describe("a connection that the target closes while it is idle", () => {
         // The target reads the second request on a connection and then closes, as if the request had arrived just too
         // late.
         await using target = await listen(
-          onRequest((socket, _, nth) => void (seen++, nth === 2 ? end(socket) : socket.write(OK))),
+          onRequest((socket, _, nth) => {
+            seen++;
+            if (nth === 2) end(socket);
+            else socket.write(OK);
+          }),
         );
         using client = clientOf();
         const request = requestTo(target.origin, { method });
@@ -53,7 +57,12 @@ describe("a connection that the target closes while it is idle", () => {
 describe("a connection", () => {
   it("is reused for the next request, most recently used first", async () => {
     const ports: number[] = [];
-    await using target = await listen(onRequest((socket) => void (ports.push(socket.remotePort!), socket.write(OK))));
+    await using target = await listen(
+      onRequest((socket) => {
+        ports.push(socket.remotePort!);
+        socket.write(OK);
+      }),
+    );
     using client = clientOf();
     await Promise.all([client.settle(requestTo(target.origin)), client.settle(requestTo(target.origin))]);
     for (let i = 0; i < 3; i++) await client.settle(requestTo(target.origin));
@@ -77,7 +86,10 @@ describe("a connection", () => {
     it(`to a target that ${what} carries ${requests} of 3 requests`, async () => {
       const counts = new Map<Socket, number>();
       await using target = await listen(
-        onRequest((socket) => void (counts.set(socket, (counts.get(socket) ?? 0) + 1), socket.write(response))),
+        onRequest((socket) => {
+          counts.set(socket, (counts.get(socket) ?? 0) + 1);
+          socket.write(response);
+        }),
       );
       using client = clientOf();
       for (let i = 0; i < 3; i++) assert.equal((await client.settle(requestTo(target.origin))).body.toString(), "ok");
@@ -97,9 +109,10 @@ describe("a connection", () => {
   it("is closed when unsolicited data arrives, and the data is not taken for a response", async () => {
     let later: Socket | null = null;
     await using target = await listen(
-      onRequest(
-        (socket, head) => void ((later ??= socket), socket.write(head.includes("/2") ? OK.replace("ok", "me") : OK)),
-      ),
+      onRequest((socket, head) => {
+        later ??= socket;
+        socket.write(head.includes("/2") ? OK.replace("ok", "me") : OK);
+      }),
     );
     using client = clientOf();
     await client.settle(requestTo(target.origin));
@@ -118,7 +131,10 @@ describe("a connection", () => {
     it(`with close: ${close} sends connection: ${header} and ${closeEvent === null ? "stays open" : `closes with ${closeEvent}`}`, async () => {
       const heads: string[] = [];
       const { promise: gone, resolve } = Promise.withResolvers<string>();
-      const server = onRequest((socket, head) => void (heads.push(head), socket.write(OK)));
+      const server = onRequest((socket, head) => {
+        heads.push(head);
+        socket.write(OK);
+      });
       server.on("connection", (socket: Socket) => {
         socket.once("error", (error: NodeJS.ErrnoException) => resolve(error.code!));
         socket.once("end", () => resolve("end"));
@@ -140,10 +156,12 @@ describe("a connection", () => {
     server.removeAllListeners("connection");
     server.on("connection", (socket) => {
       let bytes = 0;
-      socket.on(
-        "data",
-        (chunk: Buffer) => void ((bytes += chunk.length) > body.length && ((bytes = 0), socket.write(OK))),
-      );
+      socket.on("data", (chunk: Buffer) => {
+        bytes += chunk.length;
+        if (bytes <= body.length) return;
+        bytes = 0;
+        socket.write(OK);
+      });
     });
     await using target = await listen(server);
     using client = clientOf();
@@ -256,7 +274,10 @@ describe("pipelining", () => {
           new Promise<Exchange>((onSettled) =>
             client.send(requestTo(target.origin, { http }), {
               ...READY,
-              onSettled: (one) => void ((mayBegin = false), onSettled(one)),
+              onSettled: (one) => {
+                mayBegin = false;
+                onSettled(one);
+              },
               mayBegin: () => mayBegin,
             }),
           ),
@@ -342,7 +363,11 @@ describe("pipelining", () => {
     let response = (): void => {};
     const { promise: requested, resolve } = Promise.withResolvers<void>();
     await using target = await listen(
-      onRequest((socket, _, nth) => void (nth === 2 && ((response = () => socket.write(OK + OK)), resolve()))),
+      onRequest((socket, _, nth) => {
+        if (nth !== 2) return;
+        response = () => socket.write(OK + OK);
+        resolve();
+      }),
     );
     using client = clientOf();
     const front = client.start(requestTo(target.origin, { http }));
@@ -359,7 +384,10 @@ describe("pipelining", () => {
     it(`with close: ${close} pipelines nothing behind a request that closes the connection`, async () => {
       const places: number[] = [];
       await using target = await listen(
-        onRequest((socket, _, nth) => void (places.push(nth), setImmediate(() => socket.write(CLOSING)))),
+        onRequest((socket, _, nth) => {
+          places.push(nth);
+          setImmediate(() => socket.write(CLOSING));
+        }),
       );
       using client = clientOf();
       const all = await Promise.all(
@@ -372,7 +400,10 @@ describe("pipelining", () => {
   it("pipelines no request before or behind a non-idempotent request", async () => {
     const heads: string[] = [];
     await using target = await listen(
-      onRequest((socket, head) => void (heads.push(head), setImmediate(() => socket.write(OK)))),
+      onRequest((socket, head) => {
+        heads.push(head);
+        setImmediate(() => socket.write(OK));
+      }),
     );
     using client = clientOf();
     const methods = ["GET", "POST", "POST", "GET"];

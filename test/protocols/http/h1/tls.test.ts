@@ -29,7 +29,10 @@ function secure(response: string, seen: (socket: TLSSocket) => void = () => {}) 
  */
 function singleHandshakeServer(response: string) {
   const paths: string[] = [];
-  const plain = onRequest((socket, head) => void (paths.push(head.split(" ")[1]!), socket.write(response)));
+  const plain = onRequest((socket, head) => {
+    paths.push(head.split(" ")[1]!);
+    socket.write(response);
+  });
   const secured = createServer({ key: KEY, cert: CERTIFICATE });
   secured.on("secureConnection", (socket) => plain.emit("connection", socket));
   const server = createPlainServer();

@@ -109,7 +109,11 @@ describe("streams", () => {
         onRequest: (peer, stream, nth) => {
           max = nth > 4 ? Math.max(max, ++open) : 0;
           if (nth === 4) peer.send(settings(3, 1), ok(1), ok(3), ok(5), ok(7));
-          if (nth > 4) setImmediate(() => void (open--, peer.send(ok(stream))));
+          if (nth > 4)
+            setImmediate(() => {
+              open--;
+              peer.send(ok(stream));
+            });
         },
       }),
     );
@@ -189,7 +193,12 @@ describe("an abandoned request", () => {
   it("is not sent if it may no longer begin when its connection opens, and its sink is notified once", async () => {
     let requested = 0;
     await using target = await listen(
-      scriptedServer({ onRequest: (peer, stream) => void (requested++, peer.send(ok(stream))) }),
+      scriptedServer({
+        onRequest: (peer, stream) => {
+          requested++;
+          peer.send(ok(stream));
+        },
+      }),
     );
     using client = clientOf();
     const events: string[] = [];
@@ -197,7 +206,10 @@ describe("an abandoned request", () => {
       client.send(request2(target.origin), {
         onSettled: () => events.push("settled"),
         mayBegin: () => false,
-        onDeferred: () => void (events.push("held"), held()),
+        onDeferred: () => {
+          events.push("held");
+          held();
+        },
       });
     });
     assert.equal((await client.settle(request2(target.origin))).status, 200);

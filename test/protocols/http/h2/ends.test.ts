@@ -121,7 +121,10 @@ it("a request that must move to another connection is not sent if it may no long
   await using target = await listen(
     scriptedServer({
       greeting: settings(3, 1),
-      onRequest: (peer, stream, _, fields) => void (seen.push(fieldOf(fields, ":path")!), peer.send(ok(stream))),
+      onRequest: (peer, stream, _, fields) => {
+        seen.push(fieldOf(fields, ":path")!);
+        peer.send(ok(stream));
+      },
     }),
   );
   using client = clientOf();
@@ -197,7 +200,10 @@ describe("a connection that is lost", () => {
     let requested = 0;
     await using target = await listen(
       scriptedServer({
-        onRequest: (peer, stream) => (++requested, stream === 1 ? peer.send(ok(1)) : peer.socket.destroy()),
+        onRequest: (peer, stream) => {
+          ++requested;
+          return stream === 1 ? peer.send(ok(1)) : peer.socket.destroy();
+        },
       }),
     );
     using client = clientOf();

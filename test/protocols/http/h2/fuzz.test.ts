@@ -206,7 +206,10 @@ it("with corrupted, reordered and truncated frames, every request ends exactly o
         client.send(request, {
           mayBegin: () => true,
           onDeferred: () => assert.fail("held"),
-          onSettled: (exchange) => void (ended++, resolve(exchange)),
+          onSettled: (exchange) => {
+            ended++;
+            resolve(exchange);
+          },
         });
       });
       errors.add(error);

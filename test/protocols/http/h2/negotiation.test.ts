@@ -10,7 +10,10 @@ import { READY, requestTo } from "../h1/servers.ts";
 function driverOf() {
   const sinks: Sink[] = [];
   const driver: Driver = {
-    send: (_, sink) => (sinks.push(sink), { abort: () => assert.fail("aborted") } satisfies Call),
+    send: (_, sink) => {
+      sinks.push(sink);
+      return { abort: () => assert.fail("aborted") } satisfies Call;
+    },
     close: () => {},
   };
   return { driver, settle: (exchange: Partial<Exchange>) => sinks.shift()!.onSettled(exchange as Exchange) };

@@ -71,7 +71,7 @@ describe("an expression", () => {
     for (let i = 0; i < 1000; i++) {
       const text = term(3);
       // oxlint-disable-next-line no-eval
-      assert.equal(valueOf(text), (0, eval)(text), text);
+      assert.equal(valueOf(text), globalThis.eval(text), text);
     }
   });
 

@@ -61,7 +61,13 @@ test("nested loops may share the name of their index, and a random count takes e
 
 test("parallel requests are in flight together, and the flow waits for all of them", async () => {
   const arrived = Promise.withResolvers();
-  const routes = { "/a": () => arrived.promise, "/c": () => (arrived.resolve({ v: 1 }), { v: 2 }) };
+  const routes = {
+    "/a": () => arrived.promise,
+    "/c": () => {
+      arrived.resolve({ v: 1 });
+      return { v: 2 };
+    },
+  };
   const flow = [
     {
       parallel: [
@@ -123,13 +129,17 @@ for (const [step, failure] of [
     const failedFirst = Promise.withResolvers();
     const routes = {
       ...ITEMS,
-      "/500": (response) => ((response.statusCode = 500), failedFirst.resolve(), ""),
+      "/500": (response) => {
+        response.statusCode = 500;
+        failedFirst.resolve();
+        return "";
+      },
       "/slow": () => failedFirst.promise.then(() => sleep(200, "")),
-      "/reset": (response) => (
-        response.socket.write("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n"),
-        response.socket.end(),
-        ""
-      ),
+      "/reset": (response) => {
+        response.socket.write("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n");
+        response.socket.end();
+        return "";
+      },
     };
     const { urls, failed } = await journey([step, get("/last")], { routes });
     assert.equal(urls.includes("/last"), failure === null);
@@ -141,8 +151,14 @@ for (const [step, failure] of [
 test("vuSetup runs until it has succeeded, and then its variables and cookies last", async () => {
   let logins = 0;
   const routes = {
-    "/login": (response) => (response.setHeader("set-cookie", `sid=${++logins}`), logins === 1 ? {} : { token: "t" }),
-    "/me": (response) => (response.setHeader("set-cookie", "seen=1"), {}),
+    "/login": (response) => {
+      response.setHeader("set-cookie", `sid=${++logins}`);
+      return logins === 1 ? {} : { token: "t" };
+    },
+    "/me": (response) => {
+      response.setHeader("set-cookie", "seen=1");
+      return {};
+    },
   };
   const vuSetup = [{ post: "/login", capture: { token: { json: "$.token" } } }, { set: { n: 0 } }];
   const flow = [
@@ -237,7 +253,12 @@ test("a loop sends nothing while the lease has lapsed", async () => {
 
 test("a pause takes its length from a variable, and fails the iteration if that has no unit", async () => {
   const times = [];
-  const routes = { "/a": () => (times.push(performance.now()), { wait: 0.15 }) };
+  const routes = {
+    "/a": () => {
+      times.push(performance.now());
+      return { wait: 0.15 };
+    },
+  };
   const poll = get("/a", { capture: { wait: { json: "$.wait" } } });
   const flow = [poll, { think: "{{ wait }}s" }, get("/a"), { think: "{{ wait }}" }, get("/never")];
   const { urls, failed } = await journey(flow, { routes });

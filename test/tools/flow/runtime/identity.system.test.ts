@@ -200,7 +200,10 @@ test("every protocol connects from the source address, and names one that is mis
   };
   for (const [scheme, step] of Object.entries(steps)) {
     const seen = new Set();
-    await using server = net.createServer((socket) => (seen.add(socket.remoteAddress), socket.destroy()));
+    await using server = net.createServer((socket) => {
+      seen.add(socket.remoteAddress);
+      socket.destroy();
+    });
     const from = (address) => ({ ...TWICE, http: { localAddresses: [address] }, flow: [step] });
     const scenarios = { present: from("127.0.0.5"), missing: from("192.0.2.77") };
     const { output } = await run("run", { target: `${scheme}://localhost:${await portOf(server)}`, scenarios });
@@ -211,7 +214,10 @@ test("every protocol connects from the source address, and names one that is mis
 
 test("k6 run --local-ips applies to the setup, to HTTP, to WebSockets and to gRPC", async () => {
   const seen = [];
-  await using server = net.createServer((socket) => (seen.push(socket.remoteAddress), socket.destroy()));
+  await using server = net.createServer((socket) => {
+    seen.push(socket.remoteAddress);
+    socket.destroy();
+  });
   const host = `127.0.0.1:${await portOf(server)}`;
   const script = `import http from "k6/http"; import ws from "k6/ws"; import grpc from "k6/net/grpc";
     export function setup() { http.get("http://${host}/"); }

@@ -10,11 +10,14 @@ import { contextOf, rowsOf } from "../../../engine/session/support.ts";
 import { guard, inputsOf, parsed, SCENARIO, startRecorder } from "./support.ts";
 
 const routes = {
-  "/login": (response, { headers }) => (
-    response.setHeader("set-cookie", "a=1"),
-    `{"id":12345678901234567890,"user":{"key":"${headers["x-key"]}!"}}`
-  ),
-  "/500": (response) => ((response.statusCode = 500), ""),
+  "/login": (response, { headers }) => {
+    response.setHeader("set-cookie", "a=1");
+    return `{"id":12345678901234567890,"user":{"key":"${headers["x-key"]}!"}}`;
+  },
+  "/500": (response) => {
+    response.statusCode = 500;
+    return "";
+  },
 };
 
 async function phase(name, plan, inputs) {

@@ -96,7 +96,12 @@ test("a step gets the defaults that it lacks, once their variables are defined",
 });
 
 test("a step's cookies go into the jar, where the target can replace them", async () => {
-  const routes = { "/login": (response) => (response.setHeader("set-cookie", "sid=new"), "") };
+  const routes = {
+    "/login": (response) => {
+      response.setHeader("set-cookie", "sid=new");
+      return "";
+    },
+  };
   const cookies = { sid: "old", odd: "{{ 'a;b\\n' }}", deep: { value: 1, path: "/api" } };
   const { requests } = await journey([{ get: "/login", cookies }, { get: "/api/me" }], { routes });
   assert.deepEqual(
@@ -106,7 +111,12 @@ test("a step's cookies go into the jar, where the target can replace them", asyn
 });
 
 test("a step's own redirects replace those of its scenario", async () => {
-  const routes = { "/old": (response) => (response.writeHead(302, { location: "/new" }), "") };
+  const routes = {
+    "/old": (response) => {
+      response.writeHead(302, { location: "/new" });
+      return "";
+    },
+  };
   const flow = (redirects) => [{ get: "/old", redirects }, { get: "/old" }];
   assert.deepEqual((await journey(flow(1), { routes })).urls, ["/old", "/new", "/old"]);
   const scenario = { http: { redirects: 5 } };

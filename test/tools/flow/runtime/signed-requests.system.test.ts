@@ -108,7 +108,10 @@ test("any method arrives with its body from a URL, a curl command and a HAR file
   const seen = {};
   await using server = await serve(http, seen);
   using folder = mkdtempDisposableSync(join(tmpdir(), "methods-"));
-  const write = (name, text) => (writeFileSync(join(folder.path, name), text), join(folder.path, name));
+  const write = (name, text) => {
+    writeFileSync(join(folder.path, name), text);
+    return join(folder.path, name);
+  };
   const request = {
     method: "QUERY",
     url: `${server.url}/har`,

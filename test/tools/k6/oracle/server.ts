@@ -77,7 +77,10 @@ export async function startServer() {
   const handle = (request, response) => serve(request, response).catch(() => response.destroy());
   const shouldUpgradeCallback = ({ headers }) => headers.upgrade === "websocket";
   let latestName = "";
-  const SNICallback = (name, done) => ((latestName = name), done(null));
+  const SNICallback = (name, done) => {
+    latestName = name;
+    done(null);
+  };
   const servers = [
     createServer({ keepAliveTimeout: 60_000, shouldUpgradeCallback }, handle),
     // Node staples nothing after it has asked for another key share, so the server takes the first one of both tools.

@@ -124,7 +124,10 @@ describe("k6/net/grpc", { skip, concurrency: true }, () => {
       stream.end();`;
     using script = await loadWith(body, { gate });
     const { log } = script.resources;
-    script.resources.log = (line) => void (log(line), (isOpen = false));
+    script.resources.log = (line) => {
+      log(line);
+      isOpen = false;
+    };
     const ended = script.iterate();
     while ((await server.counts())["lease received"] !== 1) await sleep(20);
     await sleep(400);

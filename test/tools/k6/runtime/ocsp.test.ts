@@ -25,7 +25,10 @@ test("a response that is cut short counts as none, and one with a wrong byte sti
 test("only a script that reads ocsp asks the server for it", async () => {
   let asked = 0;
   await using server = createServer({ key: KEY, cert: CERTIFICATE }, (_, response) => response.end());
-  server.on("OCSPRequest", (_certificate, _issuer, done) => (asked++, done(null, STAPLES.revoked)));
+  server.on("OCSPRequest", (_certificate, _issuer, done) => {
+    asked++;
+    done(null, STAPLES.revoked);
+  });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const logOf = async (field) => {
     const source = `export default () => console.log(http.get("https://127.0.0.1:${server.address().port}").${field});`;

@@ -182,7 +182,10 @@ export class LinkingRewriter {
         this.#seesGlobalObject = true;
         return `(function () { return () => ${$}g })`;
       }
-      if (name in STANDARD) return (this.#standardNames.add(name), name);
+      if (name in STANDARD) {
+        this.#standardNames.add(name);
+        return name;
+      }
       if (name === "open" || name === "require") {
         const value = name === "open" ? `${$}.opener()` : this.#modules.require();
         this.#declarations.add(`const ${$}${name} = ${value};`);

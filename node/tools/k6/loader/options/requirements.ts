@@ -68,7 +68,8 @@ function rampOf(
       else if ((latest[vus + step - 1]?.untilMs ?? -1) >= nowMs) latest[vus + step - 1]!.untilMs = endMs;
       else all.push((latest[vus + step - 1] = { fromMs: nowMs, untilMs: endMs, vus: 1 }));
     }
-    [atMs, vus] = [atMs + ms, target];
+    atMs += ms;
+    vus = target;
   }
   return all;
 }

@@ -40,8 +40,14 @@ function ntlmAuthenticator(credentials: Credentials): Authenticator {
     const named = (name: string): string[] | undefined => offers.find(([scheme]) => scheme!.toLowerCase() === name);
     const [scheme, token] = named("ntlm") ?? named("negotiate") ?? [];
     if (sent === "authenticate" || (scheme === undefined && sent !== "nothing")) return null;
-    if (scheme === undefined) return ((sent = "basic"), basicOf(credentials));
-    if (sent !== "negotiate") return ((sent = "negotiate"), `${scheme} ${ntlm.negotiateMessage().toString("base64")}`);
+    if (scheme === undefined) {
+      sent = "basic";
+      return basicOf(credentials);
+    }
+    if (sent !== "negotiate") {
+      sent = "negotiate";
+      return `${scheme} ${ntlm.negotiateMessage().toString("base64")}`;
+    }
     sent = "authenticate";
     const answer = ntlm.authenticateMessage(
       Buffer.from(token ?? "", "base64"),

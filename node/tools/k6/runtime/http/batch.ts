@@ -71,8 +71,14 @@ function sendAll({ vu }: Sender, requests: readonly ScriptRequest[]): Promise<Re
         host.inFlight++;
         inFlight++;
         responseTo(requests[i]!).then(
-          (response) => ((responses[i] = response), onEnd()),
-          (error) => (errors.push(error), onEnd()),
+          (response) => {
+            responses[i] = response;
+            onEnd();
+          },
+          (error) => {
+            errors.push(error);
+            onEnd();
+          },
         );
       }
     }

@@ -112,7 +112,10 @@ export class HttpClient {
     target.isCached = this.#targets.size < MAX_CACHED_URLS;
     if (target.isCached) this.#targets.set(url, target);
     else if (++this.#misses % MISSES_PER_REFILL === 0) {
-      for (const each of this.#targets.values()) [each.isCached, each.next] = [false, null];
+      for (const each of this.#targets.values()) {
+        each.isCached = false;
+        each.next = null;
+      }
       this.#targets.clear();
     }
     return target;

@@ -192,10 +192,16 @@ function matches(text: string, pattern: string): boolean {
   let [at, next, star, resumeAt] = [0, 0, -1, 0];
   while (at < chars.length) {
     const token = tokens[next];
-    if (token === "*") [star, resumeAt] = [next++, at];
-    else if (token === "?" || (token !== undefined && unescaped(token) === chars[at])) [at, next] = [at + 1, next + 1];
-    else if (star >= 0) [at, next] = [++resumeAt, star + 1];
-    else return false;
+    if (token === "*") {
+      star = next++;
+      resumeAt = at;
+    } else if (token === "?" || (token !== undefined && unescaped(token) === chars[at])) {
+      at++;
+      next++;
+    } else if (star >= 0) {
+      at = ++resumeAt;
+      next = star + 1;
+    } else return false;
   }
   return tokens.slice(next).every((token) => token === "*");
 }

@@ -42,7 +42,10 @@ function scenarioOf(vu: Vu): Scenario {
 }
 
 const startTimeOf = (vu: Vu): number => Math.floor(scenarioOf(vu).startTimeMs + vu.scope!.startAtMs);
-const iterationInTestOf = (vu: Vu): number => (scenarioOf(vu), vu.iterationInTest);
+const iterationInTestOf = (vu: Vu): number => {
+  scenarioOf(vu);
+  return vu.iterationInTest;
+};
 
 /** The progress of a fixed number of iterations is estimated from the number of the current one. */
 function progressOf(vu: Vu): number {
@@ -83,7 +86,10 @@ const instanceView = viewOf({
   vusInitialized: (vu) => Math.max(countsOf(vu).vusInitialized, preparedVusOf(vu.scope!.plan)),
 });
 
-const active = (vu: Vu): Vu => (scopeOf(vu, "VU information"), vu);
+const active = (vu: Vu): Vu => {
+  scopeOf(vu, "VU information");
+  return vu;
+};
 
 const vuView = viewOf({
   idInInstance: (vu) => active(vu).id,

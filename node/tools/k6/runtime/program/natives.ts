@@ -138,7 +138,10 @@ for (const groupBy of [Object.groupBy, Map.groupBy] as Callable[]) {
 export function newPromise(executor: unknown): unknown {
   if (typeof executor !== "function") return new Promise(executor as never);
   const { promise, resolve, reject } = Promise.withResolvers();
-  const fail = (error: unknown): unknown => (reject(error), promise);
+  const fail = (error: unknown): unknown => {
+    reject(error);
+    return promise;
+  };
   try {
     const result: unknown = executor(resolve, reject);
     return isSuspended(result) ? andThen(result, () => promise, fail) : promise;

@@ -20,7 +20,10 @@ export function withOwnProperties(original: object): object {
   const own = new Map<PropertyKey, unknown>();
   const standIn: object = new Proxy(original, {
     get: (_, name) => (own.has(name) ? own.get(name) : Reflect.get(original, name)),
-    set: (_, name, value) => (own.set(name, value), true),
+    set: (_, name, value) => {
+      own.set(name, value);
+      return true;
+    },
     construct: (type, args, target) =>
       Reflect.construct(type as never, args, target === standIn ? (type as never) : target),
   });

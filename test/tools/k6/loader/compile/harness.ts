@@ -47,7 +47,10 @@ function modulesFor(effects, block) {
     sleep: takeTime("sleep", () => undefined),
     group(name, fn) {
       effects.push(`group ${name}`);
-      return andThen(fn(), (value) => (effects.push(`ungroup ${name}`), value));
+      return andThen(fn(), (value) => {
+        effects.push(`ungroup ${name}`);
+        return value;
+      });
     },
     check: (value, checks) =>
       resume(
@@ -65,14 +68,22 @@ function modulesFor(effects, block) {
   return { k6: { ...k6, default: k6 }, "k6/http": { ...http, default: http } };
 }
 
-const logger = (effects) => (value) => (effects.push(`log ${JSON.stringify(value)}`), value);
+const logger = (effects) => (value) => {
+  effects.push(`log ${JSON.stringify(value)}`);
+  return value;
+};
 
 /** Makes a VU whose blocking calls end in a later turn of the event loop. */
 export function makeVu(program, { globals = {}, modules = {} } = {}) {
   const effects = [];
   const unsupported = [];
   const all = {
-    ...modulesFor(effects, (start, end) => blocking((value) => (start(value), setImmediate().then(() => end(value))))),
+    ...modulesFor(effects, (start, end) =>
+      blocking((value) => {
+        start(value);
+        return setImmediate().then(() => end(value));
+      }),
+    ),
     ...modules,
   };
   const instance = program.instantiate({
@@ -107,7 +118,10 @@ export function scriptOf(body) {
 /** Runs the body of an iteration as k6 does, with calls that return only when they are done. */
 export async function runPlainly(body) {
   const effects = [];
-  const modules = modulesFor(effects, (start, end) => (value) => (start(value), end(value)));
+  const modules = modulesFor(effects, (start, end) => (value) => {
+    start(value);
+    return end(value);
+  });
   const { check, group, sleep } = modules.k6;
   const iteration = new Function(
     "http",
