@@ -224,7 +224,7 @@ export interface Query {
   readonly fromPoint?: number;
   /** The sender wants to know whether any interval before `fromPoint` has changed since this swarm time. */
   readonly sinceMs?: number;
-  /** The sender has the recent seconds of a long run before this one. Older agents send them all the same. */
+  /** The sender has the recent seconds of a long run before this one. */
   readonly fromSecond?: number;
 }
 
@@ -275,7 +275,7 @@ export const HANDOVER_KINDS = ["transfer", "received", "backup", "stored", "requ
 /**
  * A "transfer" gives its ranges to the receiver. A "backup" lists those that the receiver takes over if a view removes the
  * sender. "received" and "stored" acknowledge the two by their sequence. A "request" asks for as many iteration numbers
- * as its range has, and needs protocol level 3.
+ * as its range has.
  */
 export interface Handover {
   readonly run: RunId;

@@ -82,8 +82,6 @@ export const OPENING_ROUNDS = 4;
  * gossips its lists once. With a larger value, ballots become most of the work of forming a swarm.
  */
 export const MAX_SMALL_CHANGE = 10;
-/** Members below this protocol level need the lists of a change in every message about its ballot. */
-export const CHANGE_DIGEST_LEVEL = 3;
 /** An agent that waits to be admitted links to at least this many members. With one, a crash would cut it off. */
 export const MIN_CONTACTS = 2;
 /**
@@ -163,8 +161,6 @@ export const SHORTAGE = {
   minHoldWindows: 10,
   /** Pulls, dials, gathers and the wait for a majority slow down by at most this factor, because users wait for them. */
   maxWaitFactor: 4,
-  /** Members below this protocol level take over after the short lease, so no long lease is granted beside them. */
-  level: 3,
 } as const;
 
 /**

@@ -59,7 +59,7 @@ export interface RunSpec {
    * node/wire.
    */
   readonly permit?: string;
-  /** Only agents of at least this protocol level take part in the run. The previous release omits it for simple plans. */
+  /** Only agents of at least this protocol level take part in the run. */
   readonly level?: number;
 }
 

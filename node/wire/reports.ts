@@ -33,10 +33,7 @@ import {
 } from "./check.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 
-/**
- * Agents of the first release do not know this drop reason. It is left out of `scheduled` on the wire, so that they
- * report its iterations as lost and do not pass the run.
- */
+/** The wire format leaves the iterations with this drop reason out of `scheduled`, and the receiver adds them again. */
 const REFUSED_TARGET = DROP_REASONS.indexOf("refused_target");
 
 export function reportToWire({ since, snapshot, isSeriesDelta }: Report): Loose {

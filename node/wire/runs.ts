@@ -30,8 +30,8 @@ const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
 const LEVEL_KEY = /^\{"protocolLevel":([1-9]\d{0,5}),/;
 
 /**
- * Returns a document as it travels. The level is a key of the plan there, because the first release would ignore a new
- * field and might run the plan wrongly, whereas it drops a run whose plan has an unknown key.
+ * Returns a document as it travels. The level is a key of the plan there, so the plan's hash covers it, and a receiver
+ * can drop a run that is too new before it parses the plan.
  */
 export function withLevel(document: string, level: number | undefined): string {
   return level === undefined ? document : `{"protocolLevel":${level},${document.slice(1)}`;

@@ -42,7 +42,7 @@ const MAX_WINDOW = 2 ** 40;
 const MAX_WEIGHT = 100 * MAX_WORKERS;
 /** The maximum factor by which a member may ask the swarm to stretch its timeouts. Agents ask for at most 16. */
 const MAX_PACE = 64;
-/** Maps the wire's `rank` to the core's. The first release sends 1 while a run waits for agents, and treats it as 0. */
+/** Maps the wire's `rank` to the core's. No agent sends 1. */
 const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
 

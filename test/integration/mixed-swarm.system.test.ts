@@ -73,7 +73,6 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
     for (const agent of [fresh, last]) agent?.child.kill("SIGKILL");
   });
 
-  // The last release reports this plan by position, and today's agents report it as series.
   it("adds up the results of both releases, whichever publishes the plan and whichever makes the summary", async () => {
     for (const [name, publisher] of Object.entries({ fresh, last })) {
       const flow = [{ get: `/${name}`, expect: { status: 200 } }];
@@ -110,7 +109,7 @@ for (const [i, commit] of OLDER_COMMITS.entries())
     { skip: skipWithout(commit) },
     async () => {
       const mains = { fresh: MAIN, elder: checkOutRelease(join(folder, commit), commit) };
-      const [first, second] = i === 0 ? ["fresh", "elder"] : ["elder", "fresh"];
+      const [first, second] = i % 2 === 0 ? ["fresh", "elder"] : ["elder", "fresh"];
       const agents = { [first]: await start(mains[first], first) };
       agents[second] = await start(mains[second], second, "--join", agents[first].listen);
       const advice = /too old.*upgrade it one minor version at a time/g;

@@ -7,9 +7,13 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "a9b49108d735f667cdc7ae73dd88978433f7f60a";
-/** These are the releases 0.1.0 and 0.2.0. Their agents are refused, but what they stored must still open. */
-export const OLDER_COMMITS = ["1b2c4404302ca5f04a3ab25549fdf7264a5b025a", "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0"];
+export const RELEASED_COMMIT = "64de3280392774d38663b4f4091cf1d79f1a735c";
+/** These are the releases 0.1.0 to 0.3.0. Their agents are refused, but what they stored must still open. */
+export const OLDER_COMMITS = [
+  "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
+  "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0",
+  "a9b49108d735f667cdc7ae73dd88978433f7f60a",
+];
 const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
 
 /** Returns whether the released commit is in this clone, which it may not be in a shallow one. */

@@ -4,11 +4,10 @@
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
-import { LEASE_WINDOWS, MUTE_WINDOWS, SHORTAGE, windowOf } from "../limits.ts";
+import { LEASE_WINDOWS, MUTE_WINDOWS, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
-import { olderIn } from "../view/levels.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
@@ -440,12 +439,9 @@ export class Agreement {
     this.#sentWindow = Math.max(this.#sentWindow, this.#window);
   }
 
-  /** An older agent would not wait for a long lease, so none is granted while one is a member or may become one. */
   #terms(): HeartbeatTerms {
     if (this.pace.factor === 1) return NO_TERMS;
-    const grants =
-      this.#needsLease && isEmpty(olderIn(this.view, SHORTAGE.level)) && !this.#ballots.mayAddBelow(SHORTAGE.level);
-    return { ...(this.#ownPace > 1 && { pace: this.#ownPace }), ...(grants && { grantsLongLease: true }) };
+    return { ...(this.#ownPace > 1 && { pace: this.#ownPace }), ...(this.#needsLease && { grantsLongLease: true }) };
   }
 
   #takeSuspicion(suspicion: Suspicion | null, nowMs: number): void {
@@ -463,8 +459,7 @@ export class Agreement {
       const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs, this.pace.factor);
       this.#ballots.pace = this.pace.factor;
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
-      // An older agent is admitted only after all long leases have ended.
-      if (window > this.pace.longLeaseUntil || !this.#ballots.mayAddBelow(SHORTAGE.level)) this.#ballots.lock(window);
+      this.#ballots.lock(window);
       const commit = this.#ballots.committed();
       if (commit === null || !this.#adopt(commit, nowMs)) return;
     }

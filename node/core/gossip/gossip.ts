@@ -371,7 +371,7 @@ export class Gossip {
     const peerStatus = this.peerStatus(localMs);
     const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
     const statusOnly: Frame = { peerStatus };
-    // A non-member has no vote, and learns the outcome from the commit. It may also be too old to read a digest.
+    // A non-member has no vote, and learns the outcome from the commit.
     const { ballots, ...withoutBallots } = frame;
     const forNonMembers = ballots === undefined ? frame : withoutBallots;
     for (const peer of this.#peers.values()) {

@@ -33,7 +33,6 @@ export class OlderPeers {
 
   /** Returns the effects without what older peers cannot read. */
   outgoing(effects: Effect[]): Effect[] {
-    if (this.#level === 0) return effects;
     const isAffected = (effect: Effect): boolean =>
       effect.kind === "broadcast" || (effect.kind === "send" && this.#olderPeer(effect.to) !== null);
     if (!effects.some(isAffected)) return effects;

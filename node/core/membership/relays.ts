@@ -1,6 +1,6 @@
 // Tells from their addresses which members are relays, and which can be reached only through one.
 //
-// Both marks are libp2p's own addresses for a circuit. An older agent keeps them in a record and never dials them.
+// Both marks are libp2p's own addresses for a circuit.
 
 import type { MemberId, MemberRecord } from "../records.ts";
 import type { Members } from "./members.ts";

@@ -1,8 +1,7 @@
 // Tells which agents can run which plans. Each release that adds plan features has a higher protocol level.
 //
-// An agent states its level in the upper bits of its incarnation. A field of its own would not do, because the first
-// release drops unknown fields from the records that it relays. The incarnation is signed, every release relays it, and
-// each view lists it, so a member's level is known as soon as the member is.
+// An agent states its level in the upper bits of its incarnation. The incarnation is signed, and each view lists it, so a
+// member's level is known as soon as the member is. Agents below `MIN_PROTOCOL_LEVEL` are refused (wire/too-old.ts).
 
 import type { Bitset, ViewMember } from "../frame.ts";
 import type { MemberId, RunSpec } from "../records.ts";

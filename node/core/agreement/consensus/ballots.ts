@@ -6,7 +6,6 @@ import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
 import {
   ACTIVATION_WINDOWS,
   BALLOTS_KEPT,
-  CHANGE_DIGEST_LEVEL,
   LOCKED_WINDOWS,
   MAX_SMALL_CHANGE,
   MAX_TIMEOUT_WINDOWS,
@@ -23,7 +22,6 @@ import {
   isEmpty,
   EMPTY_BITSET,
 } from "../../view/bitset.ts";
-import { levelOf, olderIn } from "../../view/levels.ts";
 import { hash32 } from "../../view/rings.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
 
@@ -181,11 +179,6 @@ export class Ballots {
     return null;
   }
 
-  /** Returns true if any known proposal adds an agent below a protocol level. */
-  mayAddBelow(level: number): boolean {
-    return [...this.#proposals].some(({ change }) => change.added.some((joiner) => levelOf(joiner) < level));
-  }
-
   hasUpdates(): boolean {
     return this.#updates.length > 0;
   }
@@ -279,8 +272,7 @@ export class Ballots {
     }
     const { size } = this.#view;
     const sets = { votes: emptyBitset(size), locks: emptyBitset(size) };
-    const isLarge = change.added.length > MAX_SMALL_CHANGE && isEmpty(olderIn(this.#view, CHANGE_DIGEST_LEVEL));
-    const digest = isLarge ? digestOf(key) : 0;
+    const digest = change.added.length > MAX_SMALL_CHANGE ? digestOf(key) : 0;
     const proposal = { ballot, change, key, digest, ...sets, isLocked: false, isUnsent: false, wasSent: false };
     this.#proposals.add(proposal);
     const same = this.#byKey.get(key);

@@ -5,14 +5,11 @@
 
 import { type Stripe, widestGap } from "../../../plan/schedule/stripe.ts";
 import type { MemberId } from "../../records.ts";
-import { levelOf } from "../../view/levels.ts";
 import type { AgreedView } from "../../view/view.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 /** Equal shares can differ by one unit of the circle because of rounding. Such a gain does not count as growth. */
 const ROUNDING = 1;
-/** From this protocol level on, a member leaves its old stripe as soon as a view is in effect. */
-const EXCLUSIVE_STRIPES_LEVEL = 3;
 
 /** This member may still use its stripe of this view. */
 export interface Holder {
@@ -33,23 +30,15 @@ export type StripeIn = (view: AgreedView, id: MemberId) => Stripe;
 
 const plainStripe: StripeIn = (view, id) => view.stripeOf(id);
 
-export function stripeOfShare(self: MemberId, { view, followed, holders }: Share, stripeIn = plainStripe): Stripe {
+export function stripeOfShare(self: MemberId, { view, holders }: Share, stripeIn = plainStripe): Stripe {
   if (view === null) return EMPTY_STRIPE;
   const wanted = stripeIn(view, self);
   if (holders.length === 0) return wanted;
-  if (view.members.every((member) => levelOf(member) >= EXCLUSIVE_STRIPES_LEVEL))
-    return widestGap(
-      wanted,
-      holders.map((holder) => stripeIn(holder.view, holder.id)),
-    );
-  // Members of an older release keep their old stripes until all shares that shrink are released. Moving without them would
-  // make stripes overlap for that long.
-  const isAwaited = ({ id, view: older }: Holder): boolean => widens(id, view, older, stripeIn);
-  if (!widens(self, followed, view, stripeIn) || !holders.some(isAwaited)) return wanted;
-  return followed === null ? EMPTY_STRIPE : stripeIn(followed, self);
+  const taken = holders.map((holder) => stripeIn(holder.view, holder.id));
+  return widestGap(wanted, taken);
 }
 
 /** Returns true if a member's stripe is wider in the view `to` than in the view `from`. */
-export function widens(id: MemberId, from: AgreedView | null, to: AgreedView, stripeIn = plainStripe): boolean {
-  return stripeIn(to, id).width > (from === null ? 0 : stripeIn(from, id).width + ROUNDING);
+export function widens(id: MemberId, from: AgreedView | null, to: AgreedView): boolean {
+  return to.stripeOf(id).width > (from === null ? 0 : from.stripeOf(id).width + ROUNDING);
 }

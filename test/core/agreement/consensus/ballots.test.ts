@@ -11,7 +11,6 @@ import {
   TIMEOUT_WINDOWS,
 } from "../../../../node/core/limits.ts";
 import { listed, EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
-import { firstIncarnation } from "../../../../node/core/view/levels.ts";
 import { decodeFrame, encodeFrame } from "../../../../node/wire/codec.ts";
 import { change, idsOf, set, viewMember, viewOf } from "../support.ts";
 
@@ -42,32 +41,25 @@ function formatBallots(ballots: Ballots): string[] {
   });
 }
 
-for (const [level, repeated] of [
-  [3, 0],
-  [2, 12],
-] as const) {
-  it(`a change with 12 joiners is committed at level ${level}, and later messages list ${repeated} of them`, () => {
-    const view = viewOf("", {
-      members: [..."abc"].map((id) => viewMember(id, { incarnation: firstIncarnation(level) })),
-    });
-    const wanted = change(view, "", "klmnopqrstuv", { fromWindow: W + ACTIVATION_WINDOWS });
-    const [a, b, c] = [0, 1, 2].map((position) => new Ballots(view, position));
-    const pass = (from: Ballots, to: Ballots) => {
-      from.vote(wanted, W, any);
-      from.lock(W);
-      const [message] = decodeFrame(encodeFrame({ ballots: from.takeUpdates() })).ballots!;
-      to.merge(message, W);
-      return message;
-    };
-    const messages = [pass(a, b), pass(b, a), pass(a, b)];
-    assert.deepEqual(
-      messages.map((one) => one.change.added.length),
-      [12, 12, repeated],
-    );
-    assert.deepEqual(b.committed()?.change, wanted);
-    assert.equal(c.merge(messages[2], W), repeated > 0, "a digest means nothing without its change");
-  });
-}
+it("a change with 12 joiners is committed, and later messages carry only its digest", () => {
+  const view = viewOf("abc");
+  const wanted = change(view, "", "klmnopqrstuv", { fromWindow: W + ACTIVATION_WINDOWS });
+  const [a, b, c] = [0, 1, 2].map((position) => new Ballots(view, position));
+  const pass = (from: Ballots, to: Ballots) => {
+    from.vote(wanted, W, any);
+    from.lock(W);
+    const [message] = decodeFrame(encodeFrame({ ballots: from.takeUpdates() })).ballots!;
+    to.merge(message, W);
+    return message;
+  };
+  const messages = [pass(a, b), pass(b, a), pass(a, b)];
+  assert.deepEqual(
+    messages.map((one) => one.change.added.length),
+    [12, 12, 0],
+  );
+  assert.deepEqual(b.committed()?.change, wanted);
+  assert.equal(c.merge(messages[2], W), false, "a digest means nothing without its change");
+});
 
 describe("a vote", () => {
   it("opens a ballot numbered by the window if none is open", () => {

@@ -2,17 +2,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { SHORTAGE } from "../../../../node/core/limits.ts";
-import { firstIncarnation } from "../../../../node/core/view/levels.ts";
-import { AgreedView } from "../../../../node/core/view/view.ts";
-import { LocalSwarm, W } from "../local-swarm.ts";
-import { viewMember } from "../support.ts";
+import { LocalSwarm } from "../local-swarm.ts";
 
-/** Returns a swarm with a run, in which "a" asks for a pace of 4. The members in `older` have a lower level. */
-function slowSwarm(older = "") {
-  const levelOf = (id) => SHORTAGE.level - Number(older.includes(id));
-  const members = [..."abc"].map((id) => ({ ...viewMember(id), incarnation: firstIncarnation(levelOf(id)) }));
-  const swarm = new LocalSwarm("abc", AgreedView.of({ number: 1, fromWindow: W - 100, members }));
+/** Returns a swarm with a run, in which "a" asks for a pace of 4. */
+function slowSwarm() {
+  const swarm = new LocalSwarm("abc");
   for (const [id, one] of swarm.all) one.setDemands(id === "a" ? 4 : 1, true, swarm.nowMs);
   swarm.pass(2000);
   return swarm;
@@ -36,17 +30,4 @@ it("all members take the pace that one asks for, name it, and return to normal w
 it("a closed link does not shorten a long lease, which ends like a normal one", () => {
   assert.equal(leaseAfterReset(slowSwarm(), 4000), true);
   assert.equal(leaseAfterReset(slowSwarm(), 5000), false);
-});
-
-it("no long lease is granted beside an older member", () => {
-  assert.equal(leaseAfterReset(slowSwarm("b"), 2500), false);
-});
-
-it("an older agent is admitted only after the long leases have ended", () => {
-  const swarm = slowSwarm();
-  swarm.request({ joining: "x" });
-  swarm.pass(3500);
-  assert.deepEqual(swarm.views(), Array(3).fill("1:abc"));
-  swarm.pass(2000);
-  assert.deepEqual(swarm.views(), Array(3).fill("2:abcx"));
 });

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Timeline } from "../../../../node/core/agreement/lease/timeline.ts";
 import { PAST_SHARES_MS, startOf } from "../../../../node/core/limits.ts";
-import { firstIncarnation } from "../../../../node/core/view/levels.ts";
 import { AgreedView } from "../../../../node/core/view/view.ts";
 import { stripeAt } from "../../../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../../node/plan/schedule/stripe.ts";
@@ -16,8 +15,8 @@ const heldBy = (ids, view) => () => [...ids].map((id) => ({ id, view }));
 /** Returns a time 100 ms into the window. */
 const mid = (window) => startOf(window) + 100;
 
-function viewOf(ids, number, fromWindow, level = 3) {
-  const members = [...ids].map((id) => ({ id, incarnation: firstIncarnation(level), weight: 100, fromWindow: 0 }));
+function viewOf(ids, number, fromWindow) {
+  const members = [...ids].map((id) => ({ id, incarnation: 1, weight: 100, fromWindow: 0 }));
   return AgreedView.of({ number, fromWindow, members });
 }
 
@@ -91,21 +90,6 @@ it("no two members have the same position, whichever of them know the new view a
     const inOrder = stripes.filter(({ width }) => width > 0).sort((a, b) => a.low - b.low);
     assert.ok(inOrder.slice(1).every(({ low }, i) => low >= inOrder[i].low + inOrder[i].width));
   });
-});
-
-describe("among members of the previous release", () => {
-  const [before, fewer, more] = [viewOf("abcd", 1, W, 2), viewOf("acd", 2, W + 10, 2), viewOf("abcdef", 2, W + 10, 2)];
-  for (const [what, view, holder, expected] of [
-    ["a stripe that grows stays where it is while one that shrinks is held", fewer, "b", "6-9"],
-    ["a stripe that grows does not wait for another that grows", fewer, "a", "4-8"],
-    ["a stripe that shrinks moves at once", more, "b", "4-6"],
-  ]) {
-    it(what, () => {
-      const timeline = following("c", before);
-      timeline.plan([before, view], mid(W + 8), heldBy(holder, before));
-      assert.deepEqual(twelfths(timeline, T), [expected]);
-    });
-  }
 });
 
 describe("the segments for the load engine", () => {

@@ -1,13 +1,8 @@
 // Runs files that were written for a distributed Locust, and compares with what a real master and its workers do.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { PRIVATE_FOLDERS, temporaryFolder } from "../../../support/cli.ts";
 import { LOCUST_1, LOCUST_2 } from "../../../support/python.ts";
-import { checkOutRelease, hasReleasedCommit } from "../../../support/released-version.ts";
 import { until } from "../../../support/until.ts";
 import { startOwnAgent } from "../runtime/support.ts";
 import { folderWith, ours, real, startTarget } from "./support.ts";
@@ -195,23 +190,4 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
     );
     await agents[0].stop("all");
   });
-});
-
-const hasRelease = process.env["CI"] !== undefined || hasReleasedCommit();
-const skip = LOCUST_2.skip || (!hasRelease && "the release is not in this clone");
-
-it("names an agent of the last release, which still runs an ordinary file", { skip }, async (t) => {
-  const flags = `agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --json --name last --allow-scripts --python`;
-  const main = checkOutRelease(join(temporaryFolder(), "last"));
-  const child = spawn(process.execPath, [main, ...flags.split(" "), LOCUST_2.python], {
-    stdio: ["ignore", "pipe", "ignore", "ipc"],
-    env: { ...process.env, ...PRIVATE_FOLDERS },
-  });
-  t.after(() => child.kill("SIGKILL"));
-  const { api } = JSON.parse((await once(child.stdout, "data"))[0]);
-  const refused = await outcome(ours, locust(`index.py -t 2 --to ${api}`));
-  assert.deepEqual(refused.result, { code: 104, received: [] });
-  assert.match(refused.stderr, /uses worker_index, and these agents are too old to be workers: last/);
-  const { result, stderr } = await outcome(ours, locust(`listens.py -t 3 --to ${api}`));
-  assert.deepEqual(result, { code: 0, received: ["GET /"] }, stderr);
 });
