@@ -11,6 +11,7 @@ import { ThreadPool } from "../node/engine/threads/thread-pool.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import { CIRCLE } from "../node/plan/schedule/stripe.ts";
+import "../node/tools/table.ts";
 
 export type MemoryProbe =
   | { readonly kind: "names"; readonly names: number; readonly origin: string }

@@ -13,6 +13,7 @@ import { encodeV2 } from "../node/outputs/remote-write/encode-v2.ts";
 import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
 import { compress } from "../node/outputs/remote-write/snappy.ts";
 import { parsePlan } from "../node/plan/parse.ts";
+import "../node/tools/table.ts";
 import { median } from "./peers/results.ts";
 
 export const COUNTERS = 200;

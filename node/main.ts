@@ -30,7 +30,11 @@ if (process.send !== undefined) {
   else stop();
   process.channel?.unref();
 }
-const [{ cli }, { processIo }] = await Promise.all([import("./cli/cli.ts"), import("./common/io.ts")]);
+const [{ cli }, { processIo }] = await Promise.all([
+  import("./cli/cli.ts"),
+  import("./common/io.ts"),
+  import("./tools/table.ts"),
+]);
 const code = await cli(process.argv.slice(2), processIo());
 process.exitCode ??= code;
 // A user who has interrupted the command does not want to wait for open handles.

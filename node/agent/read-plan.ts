@@ -3,7 +3,12 @@
 import { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../common/errors.ts";
 import { type ParsedPlan, parseCanonical, parsePlan } from "../plan/parse.ts";
-import type { FromPlanThread } from "./plan-thread.ts";
+
+/**
+ * The thread returns the canonical document, which the main thread parses faster than it could receive the plan
+ * object. The warnings come with it, because their positions refer to the original text.
+ */
+export type FromPlanThread = Extract<ParsedPlan, { ok: false }> | Omit<Extract<ParsedPlan, { ok: true }>, "plan">;
 
 /** Longer YAML is parsed in a worker thread. Text up to this length parses faster than a thread starts (100 ms). */
 const MAX_INLINE_CHARS = 16_384;

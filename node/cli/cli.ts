@@ -7,15 +7,14 @@ import { printable } from "../common/printable.ts";
 import { PlanError } from "../loader/plan-error.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";
-import { toolOfFile } from "../tools/table.ts";
 import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
 import { COMMON } from "./args/common-options.ts";
 import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
-import { TOOL_COMMANDS } from "./args/tool-commands.ts";
 import { unknownVariables } from "./args/variables.ts";
 import type { Invocation } from "./invocation.ts";
 import { guarded } from "./output/guarded-stream.ts";
+import { toolCommands, toolOfFile } from "./tools.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
 
@@ -70,8 +69,9 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
   };
   try {
     const [name, ...rest] = argv;
+    const ofTools = toolCommands();
     if (name === undefined || name === "help" || name === "--help" || name === "-h") {
-      io.stdout.write(overallHelp({ ...COMMAND_SPECS, ...TOOL_COMMANDS }));
+      io.stdout.write(overallHelp(COMMAND_SPECS, ofTools));
       return EXIT.pass;
     }
     if (name === "--version") {
@@ -79,11 +79,12 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
       return EXIT.pass;
     }
     for (const warning of unknownVariables(io.env, VARIABLE_NAMES)) io.stderr.write(`warning: ${printable(warning)}\n`);
-    if (Object.hasOwn(TOOL_COMMANDS, name)) return await (await TOOL_COMMANDS[name]!.load()).command(rest, io);
+    if (Object.hasOwn(ofTools, name)) return await (await ofTools[name]!.load()).command(rest, io);
     if (!Object.hasOwn(COMMAND_SPECS, name)) throw unknownCommand(name);
     const command = (): Promise<number> => dispatch(name as CommandName, rest, io);
-    const tool = ["run", "publish"].includes(name) ? rest.map(toolOfFile).find((each) => each?.isScript) : undefined;
-    return await (tool?.hooks?.().around?.(rest, io, command) ?? command());
+    const named = ["run", "publish"].includes(name) ? rest.map(toolOfFile) : [];
+    const around = named.map((tool) => tool?.hooks?.().around).find((hook) => hook !== undefined);
+    return await (around?.(rest, io, command) ?? command());
   } catch (error) {
     return reportError(error, io);
   }
@@ -104,7 +105,7 @@ async function dispatch<N extends CommandName>(name: N, argv: readonly string[],
 
 /** The load threads of a solo run start now, because they take as long to load as the command itself. */
 async function spareThreadsFor({ values, positionals }: Invocation<"run">): Promise<Disposable | null> {
-  if (values.agents > 1 || toolOfFile(positionals[0]!)?.hasCode) return null;
+  if (values.agents > 1 || toolOfFile(positionals[0]!)?.traits.hasCode) return null;
   const [{ usableCores }, { startSpareThreads }] = await Promise.all([
     import("../agent/config/cores.ts"),
     import("../engine/threads/spawn.ts"),
@@ -115,7 +116,7 @@ async function spareThreadsFor({ values, positionals }: Invocation<"run">): Prom
 function unknownCommand(name: string): LoadswarmError {
   const near = ["inspect", "archive"].includes(name)
     ? `k6 ${name}`
-    : nearest(name, Object.keys({ ...COMMAND_SPECS, ...TOOL_COMMANDS }));
+    : nearest(name, Object.keys({ ...COMMAND_SPECS, ...toolCommands() }));
   const hint = near === null ? "See: loadswarm --help" : `Did you mean: loadswarm ${near}`;
   return new LoadswarmError("USAGE", `unknown command ${name}`, hint);
 }

@@ -4,7 +4,6 @@
 import { createRequire } from "node:module";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
-import { toolOf } from "../tools/table.ts";
 import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
@@ -15,9 +14,9 @@ import type { ScriptEngine } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";
 import type { ProcessEngine, ToolEngineOptions, Usage } from "./threads/process-engine.ts";
-import { runtimeOf } from "./threads/runners.ts";
 import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
+import { ENGINE_TOOLS, runtimeOf } from "./threads/tools.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/spawn.ts";
@@ -100,7 +99,7 @@ export class LoadEngine {
    * seconds, depending on the protocols and the compile cache, so no fixed lead time would do.
    */
   async preloadFlows(plan: Plan): Promise<void> {
-    if (toolOf(plan).hasCode || this.#closing.signal.aborted) return;
+    if (plan.hasCode || this.#closing.signal.aborted) return;
     // The run meets the same error, and reports it.
     await this.#flows.preload("", plan, NO_INPUTS).catch(() => {});
   }
@@ -115,7 +114,7 @@ export class LoadEngine {
    * a lead time because they would otherwise be late, and .proto files because they take time to read.
    */
   leadMs(plan: Plan): number {
-    if (toolOf(plan).hasCode) return 0;
+    if (plan.hasCode) return 0;
     const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
     const arrivalsLeadMs = plan.scenarios.some(({ executor }) => "curve" in executor) ? ARRIVALS_LEAD_MS : 0;
     return Math.max(arrivalsLeadMs, protosLeadMs, warmupLeadMs(plan, this.#options.workers));
@@ -141,7 +140,7 @@ export class LoadEngine {
   runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, cancel?: AbortSignal): Promise<PhaseResult> {
     const job = { phase, run, plan, inputs: { ...inputs, hasSamples: this.#options.wantsSamples?.(plan) ?? false } };
     const signal = AbortSignal.any([this.#closing.signal, ...(cancel === undefined ? [] : [cancel])]);
-    if (toolOf(plan).isScript) return this.#scriptEngine().runPhase(job, signal);
+    if (plan.runsInSandbox) return this.#scriptEngine().runPhase(job, signal);
     const { guard, onLog, onSamples } = this.#options;
     return runPhaseInThread(job, {
       guard,
@@ -205,8 +204,8 @@ export class LoadEngine {
 
   /** Returns null for a plan that runs in the threads of this process. */
   #processEngineOf(plan: Plan): ProcessEngine | null {
-    const { isScript, engine } = toolOf(plan);
-    if (engine === undefined) return isScript ? this.#scriptEngine() : null;
+    const { engine } = ENGINE_TOOLS.of(plan);
+    if (engine === undefined) return plan.runsInSandbox ? this.#scriptEngine() : null;
     return this.#toolEngines.getOrInsertComputed(plan.kind, () => engine()({ ...this.#options, clock: this.#clock }));
   }
 

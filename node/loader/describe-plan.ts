@@ -8,8 +8,8 @@ import { iterationsOf, loadText } from "../plan/schedule/load-text.ts";
 import { isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
 import { isHttpTarget } from "../plan/syntax/url.ts";
+import { PLAN_TOOLS } from "../plan/tools.ts";
 import type { Plan, Zone } from "../plan/types.ts";
-import { toolOf } from "../tools/table.ts";
 
 export interface Description {
   readonly name: string;
@@ -35,7 +35,7 @@ export function describePlan(plan: Plan, basePath = ""): Description {
     basePath,
     minLoadThreads: threadsNeeded(plan),
     ...(plan.zones && { zones: plan.zones }),
-    ...(toolOf(plan).format().own?.filesOf && { files: Object.keys(plan.files ?? {}) }),
+    ...(PLAN_TOOLS.of(plan).format().own?.filesOf && { files: Object.keys(plan.files ?? {}) }),
     durationMs: durationMs(plan),
     iterations: counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + count!, 0),
     scenarios: plan.scenarios.map((one) => ({ name: one.name, executor: one.executor.kind, load: loadText(one) })),

@@ -2,9 +2,9 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import { isScriptFile } from "../common/script-file.ts";
-import { toolOfFile } from "../tools/table.ts";
 import type { Input } from "./files/input.ts";
 import type { Source } from "./source.ts";
+import { LOADER_TOOLS } from "./tools.ts";
 
 interface Foreign {
   readonly name?: RegExp;
@@ -78,7 +78,8 @@ function whatIs(input: Input, sources: readonly Source[]): string | null {
   // Without its byte order mark and its zero bytes, the ASCII in UTF-16 reads as it does in the other encodings.
   const text = head.replaceAll("\0", "").replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, "");
   // A script may hold any text in its strings.
-  const candidates = isScriptFile(input.name) ? [GATLING] : toolOfFile(input.name)?.hasCode ? [] : FOREIGN;
+  const isCode = LOADER_TOOLS.all().some((tool) => tool.traits.hasCode && tool.hasFile?.(input.name));
+  const candidates = isScriptFile(input.name) ? [GATLING] : isCode ? [] : FOREIGN;
   return candidates.find((each) => each.name?.test(input.name) || each.text?.test(text))?.says(input.shownName) ?? null;
 }
 

@@ -4,7 +4,6 @@ import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../commo
 import { LoadswarmError } from "../common/errors.ts";
 import type { LogLine } from "../engine/base/resources.ts";
 import type { Plan } from "../plan/types.ts";
-import { TOOLS } from "../tools/table.ts";
 import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
@@ -15,6 +14,7 @@ import { type Document, overrideSettings } from "./overrides.ts";
 import { PlanError } from "./plan-error.ts";
 import { proxyNotice } from "./proxy-notice.ts";
 import type { Context, Environment, Origin, Source } from "./source.ts";
+import { LOADER_TOOLS } from "./tools.ts";
 
 /** Says who loads a test, and what it may use. */
 export interface Caller {
@@ -74,7 +74,7 @@ export async function load(source: string, options: SourceValues, caller: Caller
 
 async function read(input: Input, context: Context, kind?: string): Promise<Omit<Loaded, "hasCode">> {
   checkLoadFlags(context.options);
-  const sources = TOOLS.flatMap((tool) => tool.sources());
+  const sources = LOADER_TOOLS.all().flatMap((tool) => tool.sources());
   if (kind === undefined) refuseForeign(input, sources);
   const source =
     sources.find((each) => (kind === undefined ? each.recognises?.(input) : each.kind === kind)) ??

@@ -5,8 +5,8 @@ import { executorDurationMs } from "../plan/schedule/duration.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
 import { FOREVER, FOREVER_MS, isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
+import { toolOfDocument } from "../plan/tools.ts";
 import type { ArrivalRateExecutor, Executor, Plan, RampingVusExecutor, Scenario } from "../plan/types.ts";
-import { toolOfDocument } from "../tools/table.ts";
 import type { SourceValues } from "./options/source-options.ts";
 import { parseZones } from "./options/zones.ts";
 
@@ -244,7 +244,7 @@ function overrideLocalAddresses(document: Document, list: string): void {
   }
   // A k6 script has already taken the flag as its option `localIPs`.
   if ((document["script"] as { options?: Written } | undefined)?.options?.["localIPs"] !== undefined) return;
-  if (toolOfDocument(document).hasCode)
+  if (toolOfDocument(document).traits.hasCode)
     throw new LoadswarmError("USAGE", "--local-ips is only for URLs, plans and k6 scripts", "Leave it out.");
   const defaults = (document["defaults"] ??= {}) as Written;
   // The settings of a scenario replace those under `defaults` as a whole.

@@ -5,7 +5,6 @@ import { loginFileOf } from "../engine/base/network.ts";
 import { proxiedSchemeOf } from "../engine/base/proxy-choice.ts";
 import { PROXY_SCHEME } from "../plan/schema/connection.ts";
 import type { Plan, ProxiedScheme, Proxies } from "../plan/types.ts";
-import { toolOf } from "../tools/table.ts";
 
 const SCHEMES: readonly ProxiedScheme[] = ["http", "https", "ws", "wss"];
 
@@ -27,7 +26,7 @@ export function readProxies(
   env: Readonly<Record<string, string | undefined>>,
 ): ReadProxies | null {
   // The targets of a script are known only when it runs, and a flow reaches none but its own.
-  const needed = toolOf(plan).isScript
+  const needed = plan.hasCode
     ? SCHEMES.filter((scheme) => variables[scheme] !== undefined)
     : plan.targets.flatMap((target) => proxiedSchemeOf(variables, new URL(target)) ?? []);
   if (needed.length === 0 || variables.except?.split(",").some((entry) => entry.trim() === "*")) return null;

@@ -23,7 +23,7 @@ export const ENTRY_POINTS = [
   "node/main.ts",
   "node/agent/plan-thread.ts",
   "node/client/kubernetes/tether.ts",
-  "node/cli/debug/job.ts",
+  "node/cli/debug/sandbox-job.ts",
   "node/tools/k6/command/summary-job.ts",
   "node/engine/sandbox/job-thread.ts",
   "node/engine/sandbox/main.ts",
@@ -34,15 +34,15 @@ export const ENTRY_POINTS = [
 ];
 
 /**
- * The table of tools names every part of every tool, so each bundle would hold the whole program. These entry points
- * get the parts whose paths match, and all others get none.
+ * The table of tools names every part of every tool, so each bundle that imports it would hold the whole program. These
+ * entry points get only the parts whose paths match.
  * @type {Record<string, RegExp>}
  */
 const TOOL_PARTS = {
   "node/main.ts": /^/,
   "node/loader/upload/main.ts": /\/(plan|loader)\//,
   "node/agent/plan-thread.ts": /\/plan\//,
-  "node/cli/debug/job.ts": /\/runtime\.ts$/,
+  "node/cli/debug/sandbox-job.ts": /\/runtime\.ts$/,
   "node/engine/threads/thread.mjs": /\/runtime\.ts$/,
 };
 

@@ -12,8 +12,6 @@ export interface Format {
   readonly hasSteps?: true;
   /** A command writes the document and users never do, so it has no `{{ env.NAME }}` and gets no warnings. */
   readonly isGenerated?: true;
-  /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
-  readonly tagsTrafficByIteration?: true;
   /** Describes the key of the document that holds the tool's own settings. */
   readonly own?: {
     readonly key: string;

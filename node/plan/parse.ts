@@ -2,8 +2,6 @@
 
 import * as v from "valibot";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
-import { toolOfDocument } from "../tools/table.ts";
-import type { Tool } from "../tools/tool.ts";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
 import { type Environment, environmentOf, fillSettings } from "./normalise/environment.ts";
@@ -16,6 +14,7 @@ import { isMap } from "./syntax/is-map.ts";
 import { shown } from "./syntax/read-result.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
+import { type PlanTool, toolOfDocument } from "./tools.ts";
 import type { Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
@@ -120,7 +119,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
 
 function validate(
   value: Record<string, unknown>,
-  tool: Tool,
+  tool: PlanTool,
   environment: Environment,
 ): Normalised & { readonly values: Record<string, unknown> } {
   const values = canonical(value);

@@ -1,10 +1,9 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
 import type { Plan } from "./types.ts";
-import { zonesNeededBy } from "./zones.ts";
 
 /** Every plan needs this level, which is that of the previous release. Older agents may not join a swarm. */
-export const MIN_PROTOCOL_LEVEL = 2;
+export const MIN_PROTOCOL_LEVEL = 3;
 
 /** A feature is something in a plan that agents below `level` would refuse, or would send or check wrongly. */
 export interface Feature {
@@ -15,18 +14,7 @@ export interface Feature {
 }
 
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
-const FEATURES: readonly Feature[] = [
-  { name: "zones", level: 3, isUsedBy: (plan) => zonesNeededBy(plan).length > 0 },
-  { name: "the proxy variables or proxies", level: 3, isUsedBy: ({ proxies }) => proxies !== undefined },
-  { name: "tls.pfx or tls.passphrase", level: 3, isUsedBy: ({ tls }) => (tls?.pfx ?? tls?.passphrase) !== undefined },
-  {
-    name: "a stage with maxVUs or Poisson arrivals",
-    level: 3,
-    isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "stageVUs" in executor || "poisson" in executor),
-  },
-  { name: "a master of Locust", level: 3, isUsedBy: ({ locust }) => locust?.master !== undefined },
-  { name: "Locust's --otel", level: 3, isUsedBy: ({ locust }) => locust?.options["otel"] === true },
-];
+const FEATURES: readonly Feature[] = [];
 
 export interface RequiredLevel {
   readonly level: number;

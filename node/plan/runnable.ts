@@ -1,10 +1,10 @@
 // Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
-import { toolOf } from "../tools/table.ts";
 import { tlsFiles } from "./files.ts";
 import { allRequestsOf } from "./requests.ts";
 import { type Path, pathText } from "./syntax/diagnostics.ts";
+import { PLAN_TOOLS } from "./tools.ts";
 import type { Plan } from "./types.ts";
 
 /**
@@ -34,7 +34,7 @@ export function notRunnable(plan: Plan): PlanDiagnostic[] {
 
 function* filesOf(plan: Plan): Generator<readonly [name: string, path: Path]> {
   for (const [name, { file }] of Object.entries(plan.data)) if (file !== undefined) yield [file, ["data", name]];
-  yield* toolOf(plan).format().own?.filesOf?.(plan) ?? [];
+  yield* PLAN_TOOLS.of(plan).format().own?.filesOf?.(plan) ?? [];
   for (const { name, path } of tlsFiles(plan.tls)) yield [name, path];
   for (const { step, path } of allRequestsOf(plan)) {
     const { payload } = step;

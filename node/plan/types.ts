@@ -1,7 +1,27 @@
 // Defines the types of a parsed plan. They are plain data, and every field name includes its unit.
 
+/** What the rest of the program must know about a test of any tool. A plan of flows has none of these. */
+export interface Traits {
+  /** The test holds code of the user, so only agents that allow scripts run it. */
+  readonly hasCode?: true;
+  /** That code is JavaScript, which runs in the load threads of a sandbox. */
+  readonly runsInSandbox?: true;
+  /** Only agents that were given this program, by the flag of that name, run the test. */
+  readonly program?: "python";
+  /** The code can ask for the number of its iteration, which is unique in the swarm. */
+  readonly numbersIterations?: true;
+  /** The results have k6's gauges of VUs, and fixed iterations that never started count as dropped. */
+  readonly countsAsK6?: true;
+  /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
+  readonly tagsTrafficByIteration?: true;
+  /** The number of VUs is decided while the run lasts, so only the agents know what was planned. */
+  readonly hasLiveVus?: boolean;
+  /** The processes of the test exchange messages with the command that follows the run. */
+  readonly hasMessages?: boolean;
+}
+
 /** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
-export interface Plan {
+export interface Plan extends Traits {
   /** Names the row of `tools/table.ts` that knows this kind of test. */
   readonly kind: string;
   readonly name: string;

@@ -1,5 +1,11 @@
-// Lists the kinds of test that loadswarm runs. Code outside node/tools reaches a tool only through this table.
+// Lists the kinds of test that loadswarm runs, and hands them to the layers. Only the entry point of a process or a
+// thread imports this file.
 
+import { COMMAND_TOOLS } from "../cli/tools.ts";
+import { SUMMARY_TOOLS } from "../core/summary/tools.ts";
+import { ENGINE_TOOLS } from "../engine/threads/tools.ts";
+import { LOADER_TOOLS } from "../loader/tools.ts";
+import { PLAN_TOOLS } from "../plan/tools.ts";
 import { artillery } from "./artillery/row.ts";
 import { flow } from "./flow/row.ts";
 import { k6 } from "./k6/row.ts";
@@ -8,17 +14,5 @@ import type { Tool } from "./tool.ts";
 
 export const TOOLS: readonly Tool[] = [flow, k6, locust, artillery];
 
-const BY_KIND = new Map(TOOLS.map((tool) => [tool.kind, tool]));
-
-export function toolOf({ kind }: { readonly kind: string }): Tool {
-  return BY_KIND.get(kind)!;
-}
-
-export function toolOfDocument(document: Readonly<Record<string, unknown>>): Tool {
-  return TOOLS.findLast((tool) => tool.hasDocument(document))!;
-}
-
-/** Returns undefined if only the content of the file can tell. */
-export function toolOfFile(name: string): Tool | undefined {
-  return TOOLS.find((tool) => tool.hasFile?.(name));
-}
+for (const registry of [PLAN_TOOLS, ENGINE_TOOLS, LOADER_TOOLS, COMMAND_TOOLS]) registry.fill(TOOLS);
+SUMMARY_TOOLS.push(...TOOLS);

@@ -5,6 +5,7 @@ import { after, before, describe, it } from "node:test";
 import { Agent } from "../../node/agent/agent.ts";
 import { checkConfig } from "../../node/agent/config/config.ts";
 import { Publisher } from "../../node/core/control/publisher.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "./support.ts";
 
 const PLAN = JSON.stringify({

@@ -7,6 +7,7 @@ import { checkPlanAtStart, type PlanAtStart, publishAtStart } from "../../node/a
 import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/plan/types.ts";
+import "../../node/tools/table.ts";
 
 function planOf(minAgents: number): PlanAtStart {
   const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };

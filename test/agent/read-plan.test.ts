@@ -5,6 +5,7 @@ import { after, before, beforeEach, describe, it } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { readPlan } from "../../node/agent/read-plan.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 
 const HEAD = "name: x\ntarget: http://127.0.0.1:9\n";
 const SCENARIO = "{ executor: constant-arrival-rate, rate: 1, duration: 1s, flow: [{ get: / }] }";

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { startAgent } from "../../node/api/start.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 
 it("serves a page without inline code, whose files are compressed, small and cacheable", async (t) => {

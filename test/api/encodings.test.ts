@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { startAgent } from "../../node/api/start.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 import { ENCODINGS } from "../support/encodings.ts";
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, it } from "node:test";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 
 interface Operation {

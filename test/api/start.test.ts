@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 import { until } from "../support/until.ts";
 

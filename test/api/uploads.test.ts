@@ -9,6 +9,7 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { startAgent } from "../../node/api/start.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 import { temporaryFolder } from "../support/cli.ts";
 

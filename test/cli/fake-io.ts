@@ -3,6 +3,7 @@
 import { Writable } from "node:stream";
 import { cli } from "../../node/cli/cli.ts";
 import type { Interrupt, Io } from "../../node/common/io.ts";
+import "../../node/tools/table.ts";
 
 class Memory extends Writable {
   text = "";

@@ -13,6 +13,7 @@ test("reading the command line loads no package", async () => {
     },
   });
   await import("../../node/cli/cli.ts");
+  await import("../../node/tools/table.ts");
   hooks.deregister();
   assert.deepEqual([...packages], []);
 });

@@ -6,6 +6,15 @@ import { describe, it } from "node:test";
 import { TOOLS } from "../../node/tools/table.ts";
 import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
 
+/** Each of these files of `node/` starts a process or a thread that needs the tools. No other file imports their table. */
+const TABLE_IMPORTERS = [
+  "main.ts",
+  "agent/plan-thread.ts",
+  "cli/debug/sandbox-job.ts",
+  "engine/threads/thread.mjs",
+  "loader/upload/main.ts",
+];
+
 /**
  * The layers of each folder that has subfolders, from top to bottom. A file may import from its own entry and from
  * lower layers only. Entries in one string share a layer and may not import each other. "." stands for the files that
@@ -13,7 +22,10 @@ import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
  */
 const LAYERS: Record<string, string[]> = {
   node: [
-    "main.ts",
+    TABLE_IMPORTERS.join(" "),
+    "tools/table.ts",
+    "tools/*/row.ts",
+    "tools/tool.ts",
     "tools/*/command",
     "outputs/samples",
     "cli package",
@@ -32,9 +44,7 @@ const LAYERS: Record<string, string[]> = {
     "tools/*/flags.ts",
     "tools/*/plan loader/options/spec.ts",
     "plan metrics",
-    "tools/table.ts",
-    "tools/*/row.ts",
-    "tools/tool.ts common",
+    "common",
   ],
   "node/agent": [".", "runs", "files history metrics observe runtime", "config", "run-view.ts log.ts version.ts"],
   "node/api": ["start.ts", "server.ts", "pages.ts", "console", ".", "access"],
@@ -44,7 +54,8 @@ const LAYERS: Record<string, string[]> = {
     "commands",
     "breakpoint cluster",
     "capacity debug local source",
-    "hooks.ts",
+    "tools.ts",
+    "hooks.ts capacity/cost.ts",
     "invocation.ts",
     "follow",
     "args output",
@@ -55,7 +66,7 @@ const LAYERS: Record<string, string[]> = {
     "upload",
     "load.ts",
     "foreign.ts",
-    "overridden.ts",
+    "overridden.ts tools.ts",
     "convert source.ts",
     "files overrides.ts",
     "options",
@@ -104,7 +115,16 @@ const LAYERS: Record<string, string[]> = {
     "crypto",
     "contract.ts modules.ts",
   ],
-  "node/engine/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
+  "node/engine/threads": [
+    ".",
+    "warmup",
+    "run.ts tools.ts",
+    "process-engine.ts",
+    "listener.ts",
+    "runners.ts thread-resources.ts",
+    "log.ts",
+    "messages.ts",
+  ],
   "node/metrics": ["catalogue histograms samples", ".", "series", "packed-sketch.ts", "packed-buckets.ts sketch.ts"],
   "node/plan": [
     "required-level.ts",
@@ -115,6 +135,7 @@ const LAYERS: Record<string, string[]> = {
     "protocols",
     "requests.ts",
     "schedule",
+    "tools.ts",
     "files.ts format.ts schema steps.ts",
     "protobuf",
     "syntax",
@@ -163,17 +184,13 @@ const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/
 
 /** Users start or import these files. The bundler finds the modules in node/tools/k6/loader/jslib by their URLs. */
 const ENTRY_POINTS = [
-  "node/main.ts",
-  "node/loader/upload/main.ts",
+  ...TABLE_IMPORTERS.map((file) => `node/${file}`),
   ...["launcher.mjs", "library.mjs", "library.d.mts", "bundle.mjs", "in-bundle.mjs"].map(
     (file) => `node/package/${file}`,
   ),
 ];
 
 const LOCAL_IMPORTS = IMPORTS.filter((each) => !each.isPackage && !each.from.startsWith("test/"));
-/** The table of tools names parts of every layer, but loads each only when code of that layer asks for it. */
-const TABLE_FILES = /^node\/tools\/(tool|\w+\/row)\.ts$/;
-const LAYERED_IMPORTS = LOCAL_IMPORTS.filter(({ from, isDeferred }) => !(isDeferred && TABLE_FILES.test(from)));
 const describeImport = ({ from, to }: Import) => `${from} -> ${to}`;
 
 /** Returns the entry of `LAYERS[folder]` that a file belongs to, and the number of its layer (-1 if it has none). */
@@ -191,9 +208,9 @@ describe("imports", () => {
       const isInside = (file: string) => file.startsWith(`${folder}/`);
       const unplaced = CODE_FILES.filter((file) => isInside(file) && placeOf(folder, file).layer < 0);
       assert.deepEqual(unplaced, [], "these files have no layer");
-      const upwards = LAYERED_IMPORTS.filter(({ from, to }) => {
-        // Any layer may start the program as a new process.
-        if (!isInside(from) || !isInside(to) || ENTRY_POINTS.includes(to)) return false;
+      const upwards = LOCAL_IMPORTS.filter(({ from, to, isSpawn }) => {
+        // Any layer may start an entry point as a new process or thread.
+        if (!isInside(from) || !isInside(to) || (isSpawn && ENTRY_POINTS.includes(to))) return false;
         const [importer, imported] = [placeOf(folder, from), placeOf(folder, to)];
         return importer.entry !== imported.entry && imported.layer <= importer.layer;
       });
@@ -226,7 +243,7 @@ describe("imports", () => {
 
   it("form no cycle, not even of types", () => {
     const edges = Map.groupBy(
-      LAYERED_IMPORTS.filter((each) => !each.isSpawn),
+      LOCAL_IMPORTS.filter((each) => !each.isSpawn),
       (each) => each.from,
     );
     const visited = new Set<string>();

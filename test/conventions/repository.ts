@@ -23,15 +23,13 @@ export interface Import {
   readonly isPackage: boolean;
   /** The file is started as a thread or a process and is not loaded into the importer. */
   readonly isSpawn: boolean;
-  /** The file is loaded only when some function runs, or only its types are used. */
-  readonly isDeferred: boolean;
 }
 
 /** Static, dynamic and type-only imports all count, and so do files that are started by their URL. */
 function importsOf(from: string): Import[] {
   const pattern =
-    /(?:^import type [^";]*|\bfrom |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.(?:m?[tj]s|tsx))"/gm;
-  return [...read(from).matchAll(pattern)].map(([whole, imported, spawned]) => {
+    /(?:\bfrom |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.(?:m?[tj]s|tsx))"/gm;
+  return [...read(from).matchAll(pattern)].map(([, imported, spawned]) => {
     const specifier = imported ?? spawned!;
     const isPackage = !specifier.startsWith(".");
     return {
@@ -39,7 +37,6 @@ function importsOf(from: string): Import[] {
       to: isPackage ? specifier : join(dirname(from), specifier),
       isPackage,
       isSpawn: !imported,
-      isDeferred: /^(import|require)\(|^import type /.test(whole),
     };
   });
 }

@@ -5,7 +5,7 @@ import { COMMON } from "../../node/cli/args/common-options.ts";
 import { GROUPS, grouped } from "../../node/cli/args/groups.ts";
 import { defaultText, flagText, usageText } from "../../node/cli/args/help.ts";
 import type { CommandSpec } from "../../node/cli/args/options.ts";
-import { TOOL_COMMANDS } from "../../node/cli/args/tool-commands.ts";
+import { toolCommands } from "../../node/cli/tools.ts";
 import type { OptionSpec } from "../../node/loader/options/spec.ts";
 import { code, formatted, listOf, sentence, table } from "./markdown.ts";
 import { fillSections } from "./pages.ts";
@@ -19,7 +19,7 @@ const ROUTES = await routeTable();
 export function render(): string {
   const index = [
     ...COMMANDS.map(([name]) => `[${code(name)}](#loadswarm-${name})`),
-    ...Object.keys(TOOL_COMMANDS).map((name) => `[${code(name)}](from-${name}.md)`),
+    ...Object.keys(toolCommands()).map((name) => `[${code(name)}](from-${name}.md)`),
   ];
   const groups = [["Common options", COMMON] as const, ...GROUPS].map(([title, options]) =>
     title === "Script options"

@@ -1,6 +1,7 @@
 // Describes the routes of the HTTP API from the OpenAPI document that it serves.
 
 import { serveApi } from "../../node/api/server.ts";
+import "../../node/tools/table.ts";
 import { code, listOf, sentence, table } from "./markdown.ts";
 
 export async function routeTable(): Promise<string> {

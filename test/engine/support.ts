@@ -10,6 +10,7 @@ import { requestsOf } from "../../node/plan/requests.ts";
 import type { Assignment, Segment } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE, type Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, RequestStep, Plan, Scenario, Step } from "../../node/plan/types.ts";
+import "../../node/tools/table.ts";
 import { type Positional, toPositional } from "../support/positional.ts";
 import { until } from "../support/until.ts";
 

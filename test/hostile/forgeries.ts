@@ -11,6 +11,7 @@ import { positionsOf } from "../../node/core/view/bitset.ts";
 import { Chain } from "../../node/core/view/chain.ts";
 import { firstIncarnation, PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 import { planHash } from "../../node/wire/plan-hash.ts";
 import { type Authority, SIGNATURE_BYTES, signMember } from "../../node/wire/signing.ts";
 import type { HostilePeer } from "./peer.ts";

@@ -9,6 +9,7 @@ import type { Chain, Frame, PeerStatus } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { readFrames } from "../../node/mesh/frame-reader.ts";
 import { createHost, type Host, TOPIC } from "../../node/mesh/host.ts";
+import "../../node/tools/table.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { type Authority, SignedMembers } from "../../node/wire/signing.ts";
 

@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { checkPlanAtStart } from "../../node/agent/publish-at-start.ts";
 import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 import { VERSION } from "../docs/version.ts";
 import { REGISTRY } from "./cluster/cluster.ts";
 import { blockBelow } from "./cluster/manual.ts";

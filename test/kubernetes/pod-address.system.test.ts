@@ -10,6 +10,7 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 import { NameServer } from "../support/dns.ts";
 import { POD } from "./container.ts";

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { MAX_NESTING, tooDeepAt } from "../../node/common/code-limits.ts";
 import { load } from "../../node/loader/load.ts";
 import { pack } from "../../node/tools/k6/loader/archive.ts";
+import "../../node/tools/table.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 const folder = temporaryFolder();

@@ -6,6 +6,7 @@ import { parseOrThrow } from "../../node/loader/files/plan-file.ts";
 import { overrideLoad, startingWith } from "../../node/loader/overrides.ts";
 import type { ArrivalRateExecutor } from "../../node/plan/types.ts";
 import { planOfUrl } from "../../node/tools/flow/loader/url/url-plan.ts";
+import "../../node/tools/table.ts";
 
 const NONE = {};
 function withOverrides(loaded, file, values) {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BATCH_CHARACTERS, MEMBERS_KEPT } from "../../node/core/limits.ts";
 import { advertisedAddresses } from "../../node/mesh/addresses.ts";
+import "../../node/tools/table.ts";
 import { encodeFrame, MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../../node/wire/plan-hash.ts";
 import { SIGNATURE_BYTES } from "../../node/wire/signing.ts";

@@ -10,6 +10,7 @@ import { Dialer, type DialerOptions } from "../../node/mesh/dialer.ts";
 import { discover, type HostPort } from "../../node/mesh/discovery.ts";
 import type { Host } from "../../node/mesh/host.ts";
 import type { Links } from "../../node/mesh/links.ts";
+import "../../node/tools/table.ts";
 import { NameServer } from "../support/dns.ts";
 
 const PODS = 3000;

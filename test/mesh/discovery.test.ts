@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { wasRefused } from "../../node/mesh/dialer.ts";
 import { discover, multiaddrOf, parseHostPort } from "../../node/mesh/discovery.ts";
+import "../../node/tools/table.ts";
 
 describe("parseHostPort", () => {
   const good: readonly [string, string, number][] = [

@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { streamPair } from "@libp2p/utils";
 import { MalformedStream, readFrames, takeLength } from "../../node/mesh/frame-reader.ts";
+import "../../node/tools/table.ts";
 import { MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 import { Random } from "../support/random.ts";
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LARGE_FRAMES_BYTES, LargeFrames, SMALL_FRAME_BYTES } from "../../node/mesh/large-frames.ts";
+import "../../node/tools/table.ts";
 import { MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 
 const MIB = 1024 * 1024;

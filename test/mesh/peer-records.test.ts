@@ -7,6 +7,7 @@ import type { PeerId } from "@libp2p/interface";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
 import { createHost } from "../../node/mesh/host.ts";
 import { PeerRecords } from "../../node/mesh/peer-records.ts";
+import "../../node/tools/table.ts";
 import { until } from "../support/until.ts";
 
 type Key = Parameters<PeerRecords["put"]>[0];

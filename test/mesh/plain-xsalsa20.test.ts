@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { describe, it } from "node:test";
 // This import loads @libp2p/pnet and its cipher in the same way as an agent does.
 import "../../node/mesh/host.ts";
+import "../../node/tools/table.ts";
 
 interface Cipher {
   update(input: Uint8Array): Uint8Array;

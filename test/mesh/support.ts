@@ -8,6 +8,7 @@ import type { Frame } from "../../node/core/frame.ts";
 import type { MemberRecord } from "../../node/core/records.ts";
 import { firstIncarnation, PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { Mesh, type MeshOptions } from "../../node/mesh/mesh.ts";
+import "../../node/tools/table.ts";
 import { member } from "../core/support.ts";
 
 export interface Node extends AsyncDisposable {

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import type { Stream } from "@libp2p/interface";
 import { createHost } from "../../node/mesh/host.ts";
 import { batchWindowUpdates } from "../../node/mesh/window-updates.ts";
+import "../../node/tools/table.ts";
 
 const PROTOCOL = "/test/1";
 

@@ -9,6 +9,7 @@ import { fileReferences } from "../../node/plan/files.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
 import { formatDiagnostics } from "../../node/plan/syntax/diagnostics.ts";
+import "../../node/tools/table.ts";
 import { render as planJsonSchema } from "../docs/plan-schema-page.ts";
 
 const EXAMPLES = new URL("../../examples/", import.meta.url);

@@ -1,6 +1,7 @@
 // Builds the text of small plans for the parser's tests.
 
 import { type ParseOptions, type ParsedPlan, parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 
 export const HEAD = "name: x\ntarget: http://127.0.0.1:8080\n";
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
+import "../../node/tools/table.ts";
 
 for (const [executor, options] of [
   ["constant-arrival-rate", { rate: 1, duration: "1s" }],

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 
 const FILES = { "test.js": { sha256: "a".repeat(64), sizeBytes: 10 } };
 const EXECUTOR = { executor: "constant-vus", vus: 2, duration: "5s" };

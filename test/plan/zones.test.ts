@@ -3,10 +3,10 @@ import { it } from "node:test";
 import { zoneWarnings } from "../../node/agent/zone-checks.ts";
 import { parseZones } from "../../node/loader/options/zones.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import { CIRCLE, ownedBelow } from "../../node/plan/schedule/stripe.ts";
 import { stripesOfZones } from "../../node/plan/schedule/zone-stripes.ts";
 import { zonesNeededBy } from "../../node/plan/zones.ts";
+import "../../node/tools/table.ts";
 import { Random } from "../../sim/base/random.ts";
 
 const executorOf = (load) => (load.startsWith("rate") ? "constant-arrival-rate" : "constant-vus");
@@ -67,8 +67,8 @@ it("warns of a zone that gets no VU", () => {
 it("selects the agents' zone in a threshold, unless the plan has a tag of that name", () => {
   const threshold = (zone) => `thresholds: { "http_reqs{zone:${zone}}": ["count>0"] }`;
   const { plan } = parse(threshold("us"));
-  assert.deepEqual([zonesNeededBy(plan), requiredLevel(plan)], [["us"], { level: 3, features: ["zones"] }]);
+  assert.deepEqual(zonesNeededBy(plan), ["us"]);
   const tagged = parse(threshold("us"), "rate: 1", "{ get: /, tags: { zone: us } }").plan;
-  assert.deepEqual([zonesNeededBy(tagged), requiredLevel(tagged).level], [[], 2]);
+  assert.deepEqual(zonesNeededBy(tagged), []);
   assert.match(parse(`${WEIGHTS}\n${threshold("aisa")}`).faults[0].message, /no weight.*did you mean asia/);
 });

@@ -28,7 +28,7 @@ test("the exceptions have the meaning that NO_PROXY has in Go", () => {
 });
 
 test("the credentials of a variable stay out of the plan and of the messages", () => {
-  const read = (value) => readProxies({ kind: "k6" }, { http: "HTTP_PROXY" }, { HTTP_PROXY: value });
+  const read = (value) => readProxies({ hasCode: true }, { http: "HTTP_PROXY" }, { HTTP_PROXY: value });
   const { proxies, logins, text } = read("ann:hunter2@proxy:3128");
   assert.deepEqual([proxies, text], [{ http: "http://proxy:3128" }, "HTTP_PROXY (http://proxy:3128)"]);
   assert.deepEqual(Object.values(logins).map(String), ["ann:hunter2"]);

@@ -13,6 +13,7 @@ import type {
 } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
+import "../../node/tools/table.ts";
 import { planHash } from "../../node/wire/plan-hash.ts";
 
 const PLAN = `

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { MAX_KEY_TEXT_LENGTH, MAX_TAGS } from "../../node/metrics/series/series.ts";
+import "../../node/tools/table.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { writeFrame } from "../../node/wire/schema.ts";
 import { tag } from "../metrics/series/random-series.ts";

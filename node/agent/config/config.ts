@@ -10,7 +10,7 @@ import { allowEntryError, type GuardPolicy } from "../../engine/base/guard.ts";
 import { type Advertise, parseAdvertise } from "../../mesh/addresses.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
-import { toolOfDocument } from "../../tools/table.ts";
+import { toolOfDocument } from "../../plan/tools.ts";
 import { isOperator } from "../../wire/permit.ts";
 import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
@@ -179,12 +179,12 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
 
 /** Without this check the mistake would show only in the log, once enough agents have joined. */
 function checkOwnScript({ planAtStart, allowScripts, python }: AgentConfig): void {
-  const { noun, hasCode, needsPython } = toolOfDocument(planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {});
-  if (needsPython && !(allowScripts && python)) {
+  const { noun, traits } = toolOfDocument(planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {});
+  if (traits.program === "python" && !(allowScripts && python)) {
     const message = `--publish names a ${noun}, and this agent runs none`;
     throw new LoadswarmError("CONFIG_INVALID", message, "add --allow-scripts and --python PATH");
   }
-  if (allowScripts === true || !hasCode) return;
+  if (allowScripts === true || !traits.hasCode) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
     "--publish names a script, and this agent runs none",

@@ -6,7 +6,6 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
 import { Mailbox, type MailPage, type MailRequest } from "../../engine/base/mailbox.ts";
 import type { CallNetwork } from "../../mesh/network.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
 /** The letters that no command has come for are freed at this interval. */
@@ -36,7 +35,7 @@ export class AgentMessages {
   /** Returns null if the run is unknown or has no messages. */
   mailboxOf(run: string): Mailbox | null {
     const plan = this.#swarm.runs.get(run)?.spec.plan;
-    if (plan === undefined || toolOf(plan).hasMessages?.(plan) !== true) return null;
+    if (!plan?.hasMessages) return null;
     this.#sweeper ??= setInterval(() => this.#sweep(), SWEEP_MS).unref();
     return this.#mailboxes.getOrInsertComputed(run, () => new Mailbox());
   }

@@ -9,7 +9,6 @@ import { NO_INPUTS, type RunInputs } from "../../engine/base/resources.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { BlobStore } from "../files/blob-store.ts";
 import type { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
@@ -141,8 +140,7 @@ export class Preparations {
   }
 
   #checkScript({ plan, planHash }: Wanted): void {
-    const tool = toolOf(plan);
-    const refusal = tool.hasCode ? this.#options.scripts.refusalOf(planHash, tool) : null;
+    const refusal = plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan) : null;
     if (refusal !== null) throw new LoadswarmError("CONFIG_INVALID", refusal, "see the manual's page on deployment");
   }
 

@@ -6,7 +6,8 @@
 
 import type { MemberRecord } from "../../core/records.ts";
 import { isLoopbackAddress } from "../../mesh/addresses.ts";
-import type { Tool } from "../../tools/tool.ts";
+import { PLAN_TOOLS } from "../../plan/tools.ts";
+import type { Plan } from "../../plan/types.ts";
 import { planHash } from "../../wire/plan-hash.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { isLoopback } from "../config/loopback.ts";
@@ -32,10 +33,10 @@ export class ScriptPolicy {
   }
 
   /** Returns why the agent may not run the script of the plan with this hash, or null if it may. */
-  refusalOf(hash: string, tool?: Tool): string | null {
+  refusalOf(hash: string, plan?: Plan): string | null {
     const { allowScripts, python, operators, planAtStart } = this.#config;
-    if (tool?.needsPython && python === null)
-      return `it runs no ${tool.noun}s, because it was started without --python${allowScripts ? "" : " and --allow-scripts"}`;
+    if (plan?.program === "python" && python === null)
+      return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --python${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
     // With operators, every run that reaches this point has a verified permit or is the agent's own.
     if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;

@@ -5,7 +5,6 @@ import { formatDuration } from "../../plan/syntax/units.ts";
 import { wrapped } from "../../summary/columns.ts";
 import { type Group, grouped } from "./groups.ts";
 import type { CommandSpec } from "./options.ts";
-import { TOOL_COMMANDS } from "./tool-commands.ts";
 
 const EXAMPLES = [
   ["loadswarm run http://localhost:8080/ --rate 50 -d 30s", "Load one URL with 50 requests per second."],
@@ -14,19 +13,23 @@ const EXAMPLES = [
 ] as const;
 
 /** What a newcomer needs comes first. A command that no group names is listed in the last one. */
-const COMMAND_GROUPS: readonly (readonly [title: string, names: readonly string[]])[] = [
+const commandGroups = (ofTools: readonly string[]): (readonly [title: string, names: readonly string[]])[] => [
   ["Get started", ["run", "init", "debug", "validate", "demo"]],
-  ["Run a test of another tool, with that tool's command line", Object.keys(TOOL_COMMANDS)],
+  ["Run a test of another tool, with that tool's command line", ofTools],
   ["Look at results", ["report", "compare", "breakpoint"]],
   ["Use a swarm of machines", ["agent", "publish", "watch", "status", "scale", "stop", "keygen", "plan-capacity"]],
 ];
 
+type Commands = Readonly<Record<string, Pick<CommandSpec, "summary">>>;
+
 /** Returns the text that `loadswarm --help` prints. */
-export function overallHelp(commands: Readonly<Record<string, Pick<CommandSpec, "summary">>>): string {
+export function overallHelp(own: Commands, ofTools: Commands): string {
+  const commands = { ...own, ...ofTools };
+  const named = commandGroups(Object.keys(ofTools));
   const all = Object.keys(commands);
   const width = Math.max(...all.map((name) => name.length));
-  const others = all.filter((name) => !COMMAND_GROUPS.some(([, names]) => names.includes(name)));
-  const groups = [...COMMAND_GROUPS, ["More", others] as const].flatMap(([title, names]) => {
+  const others = all.filter((name) => !named.some(([, names]) => names.includes(name)));
+  const groups = [...named, ["More", others] as const].flatMap(([title, names]) => {
     const lines = names
       .filter((name) => all.includes(name))
       .flatMap((name) => wrapped(`  ${name.padEnd(width)}  ${commands[name]!.summary}`, 80, width + 4));

@@ -2,7 +2,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
+import { toolOf } from "../tools.ts";
 
 /** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
 const PRECISION = 0.04;

@@ -4,7 +4,7 @@
 import { type Document, replaceExecutors } from "../../loader/overrides.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
+import { toolOf } from "../tools.ts";
 
 /** A count or a throughput would fail every step below the plan's own rate. */
 function dependsOnRate(

@@ -2,7 +2,6 @@
 
 import { fixedRounds, flowsIn, stepsIn } from "../../plan/steps.ts";
 import type { Plan, Scenario, Step } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 
 export interface Average {
   readonly requests: number;
@@ -86,7 +85,7 @@ function weighted(parts: readonly Part[]): Average {
 /** Returns a sentence for everything about the iterations that the plan does not show. */
 export function assumptionsOf(plan: Plan, { requests = null, thinkMs = null }: Given): string[] {
   const remedy = "loadswarm debug shows an iteration, and --requests-per-iteration sets the number";
-  if (toolOf(plan).isScript) {
+  if (plan.runsInSandbox) {
     return [
       "a script's options give its iterations and VUs, but only running it shows what an iteration does",
       ...(requests === null ? [`an iteration is taken to send one request; ${remedy}`] : []),

@@ -7,7 +7,6 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { requestsOf } from "../../plan/requests.ts";
-import { toolOf } from "../../tools/table.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
 import { capacityFor } from "../capacity/capacity.ts";
@@ -110,7 +109,7 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   const usual = (name: string) =>
     COMMAND_SPECS["plan-capacity"].options.find((each) => each.name === name)!.default as number;
   const unknown = { requests: null, thinkMs: null };
-  const { isScript, needsPython } = toolOf(plan);
+  const isScript = plan.runsInSandbox;
   const cores = settings.millicores / 1000;
   const machines = {
     // The estimate leaves one core of a node to the system.
@@ -137,5 +136,5 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
   for (const assumption of assumptionsOf(plan, unknown)) io.stderr.write(`  note: ${printable(assumption)}\n`);
   const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
-  return { replicas: agents, memoryMiB, ...(needsPython && { hasLocust: true }) };
+  return { replicas: agents, memoryMiB, ...(plan.program === "python" && { hasLocust: true }) };
 }

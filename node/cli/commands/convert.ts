@@ -12,8 +12,8 @@ import { parsePlan } from "../../plan/parse.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
 import { ARTILLERY_OPTIONS } from "../../tools/flags.ts";
-import { TOOLS } from "../../tools/table.ts";
 import type { Invocation } from "../invocation.ts";
+import { COMMAND_TOOLS } from "../tools.ts";
 import { warn } from "../warnings.ts";
 
 /** A HAR file holds the responses too, so it may be far larger than its plan. V8's strings end at 512 MiB. */
@@ -34,7 +34,9 @@ export async function command({ values, positionals, io }: Invocation<"convert">
   if (!isHar && (values.host.length > 0 || values.static))
     throw onlyFor(values.static ? "static" : "host", "a HAR file");
   if (!isCurl && !isHar) {
-    const convert = TOOLS.map((tool) => tool.hooks?.().convert).find((hook) => hook !== undefined)!;
+    const convert = COMMAND_TOOLS.all()
+      .map((tool) => tool.hooks?.().convert)
+      .find((hook) => hook !== undefined)!;
     io.stdout.write(planText(await convert(file, text, { values, positionals, io }, HINT)));
     return EXIT.pass;
   }

@@ -9,11 +9,11 @@ import { filesOf } from "../../loader/files/plan-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import { type DebugInput, job } from "../debug/job.ts";
 import type { Invocation } from "../invocation.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { loadSource } from "../source/load-source.ts";
+import { toolOf } from "../tools.ts";
 
 /** Pauses are skipped, so only an endless loop makes a script take this long. */
 const SCRIPT_TIMEOUT_MS = 600_000;
@@ -22,8 +22,7 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
   const [source] = positionals as [string];
   const loaded = await loadSource(source, values, io);
   const { plan } = loaded;
-  const { isScript, hooks } = toolOf(plan);
-  const debug = hooks?.().debug;
+  const debug = toolOf(plan).hooks?.().debug;
   if (debug !== undefined) {
     chosenScenarios(plan, values.scenario);
     const guard = guardOf(await allowedTargets(plan, values["allow-target"], io));
@@ -35,16 +34,18 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     plan,
     scenarios: chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario)),
     guard: guardOf(await allowedTargets(plan, values["allow-target"], io)),
-    secrets: await directory.read([...secretNames(plan), ...(isScript ? await directory.list() : [])]),
+    secrets: await directory.read([...secretNames(plan), ...(plan.hasCode ? await directory.list() : [])]),
     showsSecrets: values["show-secrets"],
     hasFullBodies: values["full-bodies"],
   };
   const write = (text: string): void => void io.stdout.write(text);
-  if (!isScript) {
+  if (!plan.runsInSandbox) {
     const shared = Object.entries(files).map(([name, bytes]) => [name, inSharedMemory(bytes)]);
     return job(input, { files: Object.fromEntries(shared), emit: write });
   }
-  return new Job<DebugInput, number, string>(new URL("../debug/job.ts", import.meta.url), { guard: input.guard })
+  return new Job<DebugInput, number, string>(new URL("../debug/sandbox-job.ts", import.meta.url), {
+    guard: input.guard,
+  })
     .run(input, { files, timeoutMs: SCRIPT_TIMEOUT_MS, onEvent: write })
     .catch(({ message }: Error) => {
       throw new LoadswarmError("SCRIPT_FAILED", `${source} failed: ${message}`, "The output shows how far it came.");

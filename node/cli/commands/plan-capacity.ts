@@ -5,7 +5,6 @@ import { printable } from "../../common/printable.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
-import { toolOf } from "../../tools/table.ts";
 import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
 import { type Capacity, capacityFor, type Limit, snatPortsOf } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
@@ -25,7 +24,7 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
   const { "requests-per-iteration": requests, "think-time": thinkMs } = values;
   const demand = peakDemand(plan, values.latency, { requests, thinkMs });
   const assumptions = [...assumptionsOf(plan, { requests, thinkMs })];
-  const { isScript } = toolOf(plan);
+  const isScript = plan.runsInSandbox;
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,

@@ -6,7 +6,6 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
-import { toolOf } from "../../tools/table.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
@@ -15,6 +14,7 @@ import type { Adaptation, Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
+import { toolOf } from "../tools.ts";
 
 /**
  * An idempotency key must survive an HTTP header unchanged. HTTP trims outer spaces, and clients differ beyond ASCII.

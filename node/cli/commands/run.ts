@@ -7,7 +7,6 @@ import type { Loaded } from "../../loader/load.ts";
 import { startingWith } from "../../loader/overrides.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
-import { toolOf, toolOfFile } from "../../tools/table.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import type { Follower } from "../follow/follow.ts";
 import { boundHeap } from "../heap.ts";
@@ -18,6 +17,7 @@ import { inputFiles } from "../output/input-files.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { followerOf } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
+import { toolOf, toolOfFile } from "../tools.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
 export async function command(
@@ -26,21 +26,24 @@ export async function command(
 ): Promise<number> {
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
-  const { isScript = false, engine, hooks } = toolOfFile(source) ?? {};
+  const tool = toolOfFile(source);
   // Scripts and locustfiles send their load from other processes, so this one can keep its heap small, which saves up to
   // 30 MB. Gathering from other agents makes so much garbage that a small heap would cost too much time.
-  if ((isScript || engine !== undefined) && given.agents === 1) boundHeap();
-  const pushes = adaptation.usesK6Names ? {} : hooks?.().agentOptions?.(given, io);
+  if (tool?.traits.hasCode && given.agents === 1) boundHeap();
+  const pushes = adaptation.usesK6Names ? {} : tool?.hooks?.().agentOptions?.(given, io);
   const preparing = prepare(source, given, io, adaptation);
-  // The plan of a script names no hosts, so its agent can start while it is compiled. An error is thrown below.
+  // If the agent starts before the file has loaded, an error of the loading is thrown further below.
   preparing.catch(() => {});
-  const hosts =
-    isScript && given.proxy === null && given.agents === 1 ? { targets: [] } : (await preparing).loaded.plan;
-  const values = { ...given, ...pushes, "allow-target": await allowedTargets(hosts, given["allow-target"], io) };
-  const allowsScripts = isScript || (await preparing).loaded.hasCode;
-  const python = isScript ? null : localPython((await preparing).loaded.plan, given.python, io);
-  const localZones = isScript && given.zones === null ? [] : zonesNeededBy((await preparing).loaded.plan);
-  return withLocalSwarm({ ...values, python, localZones }, allowsScripts, io, async (swarm) => {
+  const startsEarly = tool?.startsAgentEarly && given.agents === 1 && given.proxy === null && given.zones === null;
+  const plan = startsEarly ? null : (await preparing).loaded.plan;
+  const allowed = await allowedTargets(plan ?? { targets: [] }, given["allow-target"], io);
+  const values = { ...given, ...pushes, "allow-target": allowed };
+  const needs = {
+    python: plan === null ? null : localPython(plan, given.python, io),
+    localZones: plan === null ? [] : zonesNeededBy(plan),
+  };
+  const allowsScripts = tool?.traits.hasCode ?? (await preparing).loaded.hasCode;
+  return withLocalSwarm({ ...values, ...needs }, allowsScripts, io, async (swarm) => {
     const { loaded, note, finish } = await preparing;
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);

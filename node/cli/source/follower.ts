@@ -3,9 +3,9 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
-import { toolOf } from "../../tools/table.ts";
 import { type Follower, follower, type FollowOptions } from "../follow/follow.ts";
 import type { OutChoice } from "../hooks.ts";
+import { toolOf } from "../tools.ts";
 import { warn } from "../warnings.ts";
 
 /** The plan that it returns must be published in place of `loaded`. @throws LoadswarmError USAGE or CONFIG_INVALID */
@@ -16,7 +16,7 @@ export async function followerOf<L extends LoadedPlan>(
   io: Io,
 ): Promise<Follower & { loaded: L }> {
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
-  if (choice.out.length > 0 && (follow === undefined || !toolOf(loaded.plan).isScript))
+  if (choice.out.length > 0 && (follow === undefined || !loaded.plan.countsAsK6))
     throw new LoadswarmError("USAGE", "--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");
   if (follow !== undefined) return follow(loaded, choice, options, io);
   return { loaded, ...(await follower(options, io)) };

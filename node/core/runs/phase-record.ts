@@ -2,7 +2,6 @@
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import { MAX_ABSENCES } from "../limits.ts";
 import type { Absence, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 
@@ -13,7 +12,7 @@ const mayUseSecrets = new WeakMap<Plan, boolean>();
  * secret does no harm, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
-  if (toolOf(plan).hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
+  if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
   if (level === undefined) return false;
   if (!mayUseSecrets.has(plan)) mayUseSecrets.set(plan, /\bsecret\./.test(document));
   return mayUseSecrets.get(plan)!;

@@ -5,7 +5,6 @@ import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals, Unready } fro
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { MemberId, StopReason } from "../records.ts";
 import { type Delivery, deliveryOf } from "./delivery.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
@@ -76,14 +75,14 @@ export function merge(
   const delivery = deliveryOf(planned, totals.series ?? [], isComplete);
   const readings = new Readings(
     [
-      ...(toolOf(plan).isScript ? vuSeries(plan, intervals) : []),
+      ...(plan.countsAsK6 ? vuSeries(plan, intervals) : []),
       ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals, isStopped)),
       ...released.series,
       ...(totals.series ?? []),
       ...(delivery?.series ?? []),
     ],
     declaredBy(plan),
-    toolOf(plan).format().tagsTrafficByIteration,
+    plan.tagsTrafficByIteration,
   );
   return {
     scenarios,

@@ -24,7 +24,6 @@ import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { TOOLS, toolOf } from "../../tools/table.ts";
 import type { RunState } from "../events.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
@@ -53,6 +52,7 @@ import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
+import { SUMMARY_TOOLS } from "./tools.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { zonesOf } from "./zones.ts";
 
@@ -122,7 +122,7 @@ export function summarise(
     run: run.spec.id,
     plan: plan.name,
     state,
-    ...(toolOf(plan).isScript && { script: true }),
+    ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
@@ -147,7 +147,7 @@ export function summarise(
     ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged, toolOf(plan).hasCode),
+    failures: failuresOf(merged, plan.hasCode),
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
     thresholds,
@@ -562,11 +562,8 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   return round((due * 1000) / widthMs);
 }
 
-/** Returns the fields that a tool adds to the summary of a run. */
-export type SummaryFields = (merged: Merged, plan: Plan) => Partial<Summary>;
-
 /** Every tool is asked, because a test that was converted to a plan of flows still gets its own tool's report. */
 function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
-  const { hasCode } = toolOf(plan);
-  return Object.assign(hasCode ? { hasCode } : {}, ...TOOLS.map((tool) => tool.summary?.()(merged, plan)));
+  const { hasCode } = plan;
+  return Object.assign(hasCode ? { hasCode } : {}, ...SUMMARY_TOOLS.map((tool) => tool.summary?.()(merged, plan)));
 }

@@ -5,7 +5,6 @@ import { durationMs } from "../../plan/schedule/duration.ts";
 import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
 import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
 import type { Scenario } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { RunRecord } from "../records.ts";
 import type { Merged } from "./merge-reports.ts";
 
@@ -38,8 +37,7 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
   }
   const isAllMetered = metered.every(({ totals }) => totals.started <= (totals.meteredStarts ?? 0));
   const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
-  const hasLiveVus = toolOf(run.spec.plan).hasLiveVus?.(run.spec.plan);
-  for (const { index, vuMs = 0, missedVuMs = 0 } of hasLiveVus ? merged.intervals : [])
+  for (const { index, vuMs = 0, missedVuMs = 0 } of run.spec.plan.hasLiveVus ? merged.intervals : [])
     if (index < plannedMs.length) plannedMs[index] = vuMs + missedVuMs;
   const lostMs = plannedMs.map((planned, index) => {
     if (index >= complete) return 0;

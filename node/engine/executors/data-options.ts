@@ -4,7 +4,6 @@ import { createRequire } from "node:module";
 import type { Ownership, OwnershipOptions } from "../../plan/schedule/ownership.ts";
 import type { RangeTable } from "../../plan/schedule/range-table.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { ScriptNumbers } from "./script-numbers.ts";
 
@@ -28,10 +27,9 @@ interface Owned extends OwnershipOptions {
 
 /** A thread calls this before a run starts, so that loading does not delay the first iterations. */
 export function loadDataModules(plan: Plan): void {
-  const { isScript } = toolOf(plan);
-  if (!isScript && !hasUniqueRows(plan)) return;
+  if (!plan.numbersIterations && !hasUniqueRows(plan)) return;
   require("../../plan/schedule/ownership.ts");
-  if (isScript) require("./script-numbers.ts");
+  if (plan.numbersIterations) require("./script-numbers.ts");
   else require("../data/unique-rows.ts");
 }
 
@@ -45,14 +43,13 @@ export function dataOptionsOf(plan: Plan, index: number, owned: Owned, nowMs: ()
   const none = { ownership: null, uniqueRows: null, scriptNumbers: null, tables, deal: null };
   // An executor with fixed iterations deals them itself.
   const dealt = tables.filter(({ pool }) => pool.kind !== "iterations");
-  const { isScript } = toolOf(plan);
-  if (isScript ? dealt.length === 0 : !hasUniqueRows(plan)) return none;
+  if (plan.numbersIterations ? dealt.length === 0 : !hasUniqueRows(plan)) return none;
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");
   const ownership = new owners.Ownership(owned);
   const deal = (): void => {
     for (const table of dealt) if (!table.hasDealt(thread)) table.deal(thread, ownership.firstStripe());
   };
-  if (isScript) {
+  if (plan.numbersIterations) {
     const numbers = require("./script-numbers.ts") as typeof import("./script-numbers.ts");
     return { ...none, ownership, deal, scriptNumbers: new numbers.ScriptNumbers(dealt[0]!) };
   }

@@ -10,7 +10,6 @@ import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena, type ArenaMemory } from "./arena.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
@@ -131,7 +130,7 @@ export class RunReport {
   measure(assignment: Assignment): Measured {
     const totals = this.#neverFalling(this.#totals());
     // The sandbox of a script sends the measurements with each snapshot, so it need not read any series a second time.
-    const series = toolOf(this.#plan).isScript ? this.#series.allAsLastRead() : this.#series.all();
+    const series = this.#plan.runsInSandbox ? this.#series.allAsLastRead() : this.#series.all();
     return { assignment, totals, series, threads: this.#threads };
   }
 

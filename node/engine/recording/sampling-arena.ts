@@ -4,7 +4,6 @@
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
 import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
-import { toolOf } from "../../tools/table.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -56,7 +55,7 @@ export class SamplingArena extends Arena {
       return {
         ended: iterationSeriesOf(sampler, { ...tags, group: "" }),
         dropped: sampler.seriesOf("dropped_iterations", "counter", tags),
-        leavesRest: toolOf(options.plan).isScript === true && "iterations" in executor,
+        leavesRest: options.plan.countsAsK6 === true && "iterations" in executor,
         traffic: this.series.trafficOf(name, { ...tags, group: "" }),
       };
     });

@@ -2,7 +2,6 @@
 
 import { FAILURES, THREAD_CRASH } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { LogLine } from "../base/resources.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { Recorder } from "../recording/recorder.ts";
@@ -21,7 +20,7 @@ export function countCrash(plan: Plan, arena: Arena, memory: ArenaMemory, why: s
   // The ledger counts the interrupted iterations as started, so only this tells the verdict that load was lost.
   const crash = reservedTags({ name: "load thread", status: "0", kind: THREAD_CRASH, reason: why });
   recorder.failure(recorder.intern(seriesKey(FAILURES, crash), "failures"));
-  for (const [i, { name: scenario, exec = "" }] of toolOf(plan).isScript ? plan.scenarios.entries() : []) {
+  for (const [i, { name: scenario, exec = "" }] of plan.hasCode ? plan.scenarios.entries() : []) {
     const tags = reservedTags({ scenario, name: exec, status: "0", kind: "exception", reason: why });
     const slot = recorder.intern(seriesKey(FAILURES, tags), "failures");
     for (let n = 0; n < lost[i]!; n++) recorder.failure(slot);

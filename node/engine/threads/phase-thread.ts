@@ -8,9 +8,9 @@ import { TargetGuard } from "../base/guard.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { FromPhase, PhaseSettings } from "./messages.ts";
-import { runtimeOf } from "./runners.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
+import { runtimeOf } from "./tools.ts";
 
 const { phase, run, plan, inputs, guard, memory } = workerData as PhaseSettings;
 const port = parentPort!;

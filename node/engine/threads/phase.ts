@@ -4,7 +4,6 @@ import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import { allocateArena } from "../recording/arena.ts";
@@ -73,7 +72,8 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
 }
 
 function timedOut(plan: Plan, phase: Phase, timeoutMs: number): PhaseEnd {
-  const remedy = toolOf(plan).isScript ? `; the option ${phase}Timeout allows more` : "";
+  // The limit of a phase that is a list of steps is fixed.
+  const remedy = plan[phase] === undefined ? `; the option ${phase}Timeout allows more` : "";
   return {
     ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s${remedy}`),
     timedOut: true,

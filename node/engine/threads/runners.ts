@@ -1,8 +1,7 @@
-// Asks a plan's tool for the code that executes its iterations and phases.
+// Defines the code with which a tool executes the iterations and phases of a plan.
 
 import type { Plan } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import { TOOLS, toolOf } from "../../tools/table.ts";
 import type { Phase } from "../base/resources.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Runner } from "../session/runner.ts";
@@ -27,14 +26,4 @@ export interface Runtime {
   check?(plan: Plan): unknown;
   /** Is called in each load thread, so that the first iteration waits for no module. */
   preload?(plan: Plan, protocols: Protocols): void;
-}
-
-export function runtimeOf(plan: Plan): Runtime {
-  return toolOf(plan).runtime!();
-}
-
-export function loadRunners(runsScripts: boolean): Runners {
-  // While it waits for its plan, a thread loads the first runtime that it could get, which is the most common one.
-  TOOLS.find(({ isScript = false }) => isScript === runsScripts)!.runtime!();
-  return (plan) => runtimeOf(plan).runnersOf(plan);
 }

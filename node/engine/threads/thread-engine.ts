@@ -7,7 +7,6 @@ import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, cut, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../../tools/table.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
@@ -417,7 +416,7 @@ export class ThreadEngine {
       if (finished) continue;
       const { plan } = run.assignment;
       const line = countCrash(plan, arena, memory, why);
-      if (toolOf(plan).isScript) run.log.say(line);
+      if (plan.hasCode) run.log.say(line);
       // The resume time is the rounded time of the next arrival, so half a microsecond is subtracted; a worker's
       // arrivals are further apart than that. The time is capped at now because it was computed for the old share, and
       // under a new share other arrivals may be due earlier.

@@ -10,10 +10,13 @@ if (process.permission !== undefined) (await import("./rights.ts")).dropRights()
 if (process.permission !== undefined && workerData.guard !== undefined)
   (await import("../base/confinement.ts")).confine(workerData.guard);
 if (workerData.isPacer) await import("./pacer-thread.ts");
-else if (workerData.isPhase) await import("./phase-thread.ts");
 else {
-  await import("./worker.ts");
-  (await import("./garbage.ts")).collectRegularly();
+  await import("../../tools/table.ts");
+  if (workerData.isPhase) await import("./phase-thread.ts");
+  else {
+    await import("./worker.ts");
+    (await import("./garbage.ts")).collectRegularly();
+  }
 }
 // Threads are terminated rather than exiting normally, so the compile cache would otherwise never be written.
 flushCompileCache();

@@ -24,10 +24,10 @@ import type {
   WorkerSettings,
 } from "./messages.ts";
 import { RunLoad } from "./run.ts";
-import { loadRunners, runtimeOf } from "./runners.ts";
 import { watchSaturation } from "./saturation.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
+import { loadRunners, runtimeOf } from "./tools.ts";
 import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
 
 /** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */

@@ -8,6 +8,7 @@ import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { LogLine } from "../../engine/base/resources.ts";
+import "../../tools/table.ts";
 import { describePlan, descriptionText } from "../describe-plan.ts";
 import { load } from "../load.ts";
 import { isInside, unpack } from "./form.ts";

@@ -1,7 +1,6 @@
 // Converts the plain values of a document into a `Plan` and validates the rules that span several keys. Parts that
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
-import type { Tool } from "../../tools/tool.ts";
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
@@ -17,6 +16,7 @@ import { writtenSteps } from "../syntax/step-tree.ts";
 import type { Selector } from "../syntax/thresholds.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
+import type { PlanTool } from "../tools.ts";
 import type { DataTable, OnMinority, Plan, Scenario } from "../types.ts";
 import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
@@ -51,7 +51,7 @@ export interface Normalised {
  */
 export function normalise(
   document: Values,
-  tool: Tool,
+  tool: PlanTool,
   isValid: (path: Path) => boolean,
   environment: Environment,
 ): Normalised {
@@ -98,6 +98,7 @@ export function normalise(
   const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
   const plan: Plan = {
     kind: tool.kind,
+    ...tool.traits,
     name: typeof document["name"] === "string" ? document["name"] : "",
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),

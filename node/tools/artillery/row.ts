@@ -2,26 +2,29 @@
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";
+import { ARTILLERY_BUNDLE } from "./plan/bundle.ts";
 
 const require = createRequire(import.meta.url);
-
-/**
- * This entry of `files` holds the flows of the Artillery file and its compiled processor. The document of such a plan
- * has no other mark, because agents of release 0.3 would refuse a new key.
- */
-export const ARTILLERY_BUNDLE = "(Artillery test)";
 
 export const artillery: Tool = {
   kind: "artillery",
   noun: "Artillery file",
-  hasCode: true,
-  isScript: true,
+  traits: { hasCode: true, runsInSandbox: true, numbersIterations: true, countsAsK6: true },
+  cost: {
+    requestsPerCore: 900,
+    benchmark: "an Artillery file with a small processor",
+    runMiB: 280,
+    workerMiB: 17,
+    vuKiB: 16,
+    pool: "per-iteration",
+  },
   hasDocument: ({ script }) => (script as { bundle?: unknown } | null | undefined)?.bundle === ARTILLERY_BUNDLE,
-  format: () => require("../../plan/document/script-format.ts").format,
-  sources: () => require("./loader/sources.ts").sources,
-  runtime: () => require("./runtime/runtime.ts").runtime,
-  summary: () => require("./summary.ts").artilleryOf,
-  hooks: () => require("./command/hooks.ts").hooks,
+  format: () =>
+    (require("../../plan/document/script-format.ts") as typeof import("../../plan/document/script-format.ts")).format,
+  sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
+  runtime: () => (require("./runtime/runtime.ts") as typeof import("./runtime/runtime.ts")).runtime,
+  summary: () => (require("./summary.ts") as typeof import("./summary.ts")).artilleryOf,
+  hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
   command: {
     summary: "take Artillery's command line: run, quick and report",
     load: () => import("./command/command.ts"),

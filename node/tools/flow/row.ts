@@ -8,8 +8,17 @@ const require = createRequire(import.meta.url);
 export const flow: Tool = {
   kind: "flow",
   noun: "plan",
+  traits: {},
+  cost: {
+    requestsPerCore: 15_000,
+    benchmark: "a request with a template and a check",
+    runMiB: 0,
+    workerMiB: 17,
+    vuKiB: 10,
+    pool: "shared",
+  },
   hasDocument: () => true,
-  format: () => require("./plan/format.ts").format,
-  sources: () => require("./loader/sources.ts").sources,
-  runtime: () => require("./runtime/runtime.ts").runtime,
+  format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
+  sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
+  runtime: () => (require("./runtime/runtime.ts") as typeof import("./runtime/runtime.ts")).runtime,
 };

@@ -2,27 +2,30 @@
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";
+import { isLocustfile } from "./plan/file-name.ts";
 
 const require = createRequire(import.meta.url);
-
-export function isLocustfile(name: string): boolean {
-  return name.endsWith(".py") && !name.includes("://");
-}
 
 export const locust: Tool = {
   kind: "locust",
   noun: "locustfile",
-  hasCode: true,
-  needsPython: true,
+  traits: { hasCode: true, program: "python" },
+  cost: {
+    requestsPerCore: 1100,
+    benchmark: "a locustfile with FastHttpUser, which is faster than HttpUser",
+    runMiB: 0,
+    workerMiB: 65,
+    vuKiB: 35,
+    pool: "per-vu",
+    processes: { maxVus: 10_000, maxPerAgent: ({ locust }) => (locust!.processes === -1 ? null : locust!.processes) },
+  },
   hasDocument: (document) => document["locust"] !== undefined,
   hasFile: isLocustfile,
-  hasLiveVus: (plan) => plan.locust!.shape === "live",
-  hasMessages: (plan) => plan.locust!.master !== undefined,
-  format: () => require("./plan/format.ts").format,
-  sources: () => require("./loader/sources.ts").sources,
-  engine: () => require("./runtime/engine.ts").createEngine,
-  summary: () => require("./summary.ts").locustOf,
-  hooks: () => require("./command/hooks.ts").hooks,
+  format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
+  sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
+  engine: () => (require("./runtime/engine.ts") as typeof import("./runtime/engine.ts")).createEngine,
+  summary: () => (require("./summary.ts") as typeof import("./summary.ts")).locustOf,
+  hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
   command: {
     summary: "take Locust's command line, and run the locustfile in your own Python",
     load: () => import("./command/command.ts"),

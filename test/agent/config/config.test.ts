@@ -9,6 +9,7 @@ import { Agent } from "../../../node/agent/agent.ts";
 import { type AgentConfig, checkConfig, isLoopback } from "../../../node/agent/config/config.ts";
 import { createLog } from "../../../node/agent/log.ts";
 import { LoadswarmError } from "../../../node/common/errors.ts";
+import "../../../node/tools/table.ts";
 import { configOf } from "../support.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-config-"));

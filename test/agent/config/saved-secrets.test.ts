@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { checkConfig } from "../../../node/agent/config/config.ts";
 import { checkRemoteWrite, REMOTE_WRITE_DEFAULTS } from "../../../node/agent/config/remote-write-config.ts";
 import { readKeyFile } from "../../../node/client/permit.ts";
+import "../../../node/tools/table.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { ENCODINGS } from "../../support/encodings.ts";
 import { configOf } from "../support.ts";

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Keepers } from "../../../node/agent/history/keepers.ts";
 import { Store } from "../../../node/agent/history/store.ts";
+import "../../../node/tools/table.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { storedRun } from "./runs.ts";
 

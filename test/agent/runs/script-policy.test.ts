@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { checkConfig } from "../../../node/agent/config/config.ts";
 import { ScriptPolicy } from "../../../node/agent/runs/script-policy.ts";
+import "../../../node/tools/table.ts";
 import { newOperator } from "../../../node/wire/permit.ts";
 import { planHash } from "../../../node/wire/plan-hash.ts";
 import { configOf } from "../support.ts";

@@ -13,6 +13,7 @@ import { fileURLToPath } from "node:url";
 import { checkConfig } from "../../../node/agent/config/config.ts";
 import { keepRenewing, readCertificate } from "../../../node/api/access/certificate.ts";
 import { startAgent } from "../../../node/api/start.ts";
+import "../../../node/tools/table.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";

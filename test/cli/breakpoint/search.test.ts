@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { boundsOf, nextRate } from "../../../node/cli/breakpoint/search.ts";
+import "../../../node/tools/table.ts";
 import { forSeeds } from "../../support/random.ts";
 
 function search(target, startRate, maxRate) {

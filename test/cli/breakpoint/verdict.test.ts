@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { breakpointText } from "../../../node/cli/breakpoint/report.ts";
 import { breakpointOf, stepOf, whyDisturbed } from "../../../node/cli/breakpoint/verdict.ts";
+import "../../../node/tools/table.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 
 function summaryAt(rate, { late = 0, failed = 0, unanswered = 0, busySeconds = late > 0 ? 4 : 0, ...rest } = {}) {

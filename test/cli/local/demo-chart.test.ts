@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { chartLine, evaluateSpans } from "../../../node/cli/local/demo-chart.ts";
 import { demoPlan, demoSpans } from "../../../node/cli/local/demo-plan.ts";
 import { parseOrThrow } from "../../../node/loader/files/plan-file.ts";
+import "../../../node/tools/table.ts";
 
 test("the length of a bar is proportional to the rate", () => {
   assert.equal(chartLine(7, 300, 300, ""), `   7s  ${"█".repeat(30)}   300 of 300/s`);

@@ -10,7 +10,7 @@ export function scriptPlan(script = {}, more = {}) {
   const executor = { kind: "shared-iterations", vus: 2, iterations: 2, maxDurationMs: 600_000 };
   const scenarios = [{ name: "default", executor, startTimeMs: 0, gracefulStopMs: 30_000, flow: [], exec: "default" }];
   const settings = { ...SCRIPT, setupTimeoutMs: 60_000, teardownTimeoutMs: 60_000, ...script };
-  return plan(1, 1, { kind: "k6", targets: [], scenarios, script: settings, ...more });
+  return plan(1, 1, { kind: "k6", hasCode: true, countsAsK6: true, targets: [], scenarios, script: settings, ...more });
 }
 
 export class Solo {

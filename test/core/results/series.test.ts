@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { RECENT_SECONDS } from "../../../node/metrics/results.ts";
+import "../../../node/tools/table.ts";
 import { decodeFrame, encodeFrame } from "../../../node/wire/codec.ts";
 import { NOW, plan, point, runOf, snapshot, totals } from "../support.ts";
 import { GatherNet } from "./query-network.ts";

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import "../../../node/tools/table.ts";
 import { busySeries, measureReplication } from "../../../bench/replication.ts";
 import { SLICE_BYTES } from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";

@@ -7,6 +7,7 @@ import { inBatches } from "../../../node/core/runs/batches.ts";
 import { firstControl, mergeControl } from "../../../node/core/runs/run-record.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
+import "../../../node/tools/table.ts";
 import { decodeFrame, encodeFrame, MAX_FRAME_BYTES } from "../../../node/wire/codec.ts";
 import { planHash } from "../../../node/wire/plan-hash.ts";
 import { Random } from "../../../sim/base/random.ts";

@@ -2,6 +2,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 import { Arena } from "../../../node/engine/recording/arena.ts";
+import "../../../node/tools/table.ts";
 
 const { life, index } = workerData;
 

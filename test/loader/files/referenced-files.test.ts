@@ -12,6 +12,7 @@ import { readJsonTable } from "../../../node/loader/files/json-table.ts";
 import { loadPlanText } from "../../../node/loader/files/plan-file.ts";
 import { unpacked } from "../../../node/loader/files/read-table.ts";
 import { proxyNotice } from "../../../node/loader/proxy-notice.ts";
+import "../../../node/tools/table.ts";
 import { CERTIFICATE, KEY, PKCS12 } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { forSeeds } from "../../support/random.ts";

@@ -13,6 +13,7 @@ import {
   MAX_SERIES,
   OTHER,
 } from "../../../node/metrics/series/series.ts";
+import "../../../node/tools/table.ts";
 import { decodeFrame, encodeFrame } from "../../../node/wire/codec.ts";
 import { member, membersOf, NOW, plan, runOf, snapshot, threshold, totals } from "../../core/support.ts";
 import { forSeeds } from "../../support/random.ts";

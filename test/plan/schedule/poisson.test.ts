@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { curveOf } from "../../../node/plan/schedule/curve.ts";
 import { scaled } from "../../../node/plan/schedule/scaling.ts";
+import "../../../node/tools/table.ts";
 
 function timesOf(rate, modes, factors = []) {
   const stages = modes.map((arrivals) => ({ duration: "50s", target: rate, arrivals }));

@@ -7,6 +7,7 @@ import { fileReferences } from "../../../node/plan/files.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
 import { withTables } from "../../../node/plan/schema/data.ts";
+import "../../../node/tools/table.ts";
 
 const TEXT = `{name: x, target: "http://x", data: {t: {csv: a.csv}, u: {fields: [n], rows: [[1]]}},
   scenarios: {a: {executor: constant-vus, vus: 1, duration: 1s, flow: [{get: "/{{ title }}/{{ n }}"}]}}}`;

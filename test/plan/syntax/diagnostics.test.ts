@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { formatDiagnostics, pathText } from "../../../node/plan/syntax/diagnostics.ts";
+import "../../../node/tools/table.ts";
 
 function lines(text: string): string[] {
   const result = parsePlan(text);

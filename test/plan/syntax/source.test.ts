@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { readYaml } from "../../../node/plan/syntax/source.ts";
+import "../../../node/tools/table.ts";
 import { forSeeds } from "../../support/random.ts";
 
 const PLAN = `name: x

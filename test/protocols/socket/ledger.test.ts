@@ -9,6 +9,7 @@ import { requestsOf } from "../../../node/plan/requests.ts";
 import { Backoff } from "../../../node/protocols/socket/backoff.ts";
 import { Stream, Subscriber } from "../../../node/protocols/socket/ledger.ts";
 import { readStamp, writeStamp } from "../../../node/protocols/socket/stamp.ts";
+import "../../../node/tools/table.ts";
 import { forSeeds } from "../../support/random.ts";
 
 /** Returns a run with the steps `out` and `in`, whose time stands still until `nowMs` is set. */

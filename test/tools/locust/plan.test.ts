@@ -6,6 +6,7 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
 import { durationMs } from "../../../node/plan/schedule/duration.ts";
 import { vusAt } from "../../../node/plan/schedule/vu-time.ts";
+import "../../../node/tools/table.ts";
 
 const parse = (locust, rest = {}) =>
   parsePlan(JSON.stringify({ name: "a", locust: { file: "a.py", ...locust }, ...rest }));

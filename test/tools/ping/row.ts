@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 export const ping = {
   kind: "ping",
   noun: "ping file",
-  hasCode: true,
+  traits: { hasCode: true },
   hasDocument: (document) => document["ping"] !== undefined,
   format: () => require("./plan/format.ts").format,
   sources: () => require("./loader/sources.ts").sources,

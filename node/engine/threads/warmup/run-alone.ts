@@ -10,7 +10,7 @@ import { allocateArena, Arena, type ArenaMemory } from "../../recording/arena.ts
 import { shapeOf } from "../../recording/shape.ts";
 import type { Observer } from "../../session/observer.ts";
 import { Targets } from "../../session/targets.ts";
-import { runtimeOf } from "../runners.ts";
+import { runtimeOf } from "../tools.ts";
 
 export interface AloneOptions {
   readonly guard: TargetGuard;

@@ -13,7 +13,7 @@ import { AnyTarget } from "../../../engine/session/targets.ts";
 import { CHECKS, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { ARTILLERY_BUNDLE } from "../row.ts";
+import { ARTILLERY_BUNDLE } from "../plan/bundle.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
 import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";

@@ -3,7 +3,7 @@
 import type { Input } from "../../../loader/files/input.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { readYaml } from "../../../plan/syntax/source.ts";
-import { isLocustfile } from "../row.ts";
+import { isLocustfile } from "../plan/file-name.ts";
 
 export function isForLocust(input: Input): boolean {
   if (isLocustfile(input.name)) return true;

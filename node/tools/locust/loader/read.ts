@@ -12,7 +12,7 @@ import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
-import { isLocustfile } from "../row.ts";
+import { isLocustfile } from "../plan/file-name.ts";
 import { inspect, type Written } from "./inspection.ts";
 import { type Draft, filesIn, matching, noMasterWarning, planNameOf, planOf } from "./plan.ts";
 

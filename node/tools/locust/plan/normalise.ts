@@ -27,7 +27,7 @@ type Written = Partial<
 export function readLocust(
   document: Readonly<Record<string, unknown>>,
   problems: Problem[],
-): Pick<Plan, "locust" | "scenarios"> {
+): Pick<Plan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages"> {
   const written = document["locust"] as Written;
   const { users = 1, spawnRate = 1, shape, duration = FOREVER } = written;
   const recorded = typeof shape === "object" ? shape : null;
@@ -64,6 +64,8 @@ export function readLocust(
   const gracefulStopMs = locust.stopTimeoutMs + CLOSING_MS;
   return {
     locust,
+    hasLiveVus: shape === "live",
+    hasMessages: written.master !== undefined,
     scenarios: [{ name: LOCUST_SCENARIO, executor, startTimeMs: 0, gracefulStopMs, flow: [] }],
   };
 }

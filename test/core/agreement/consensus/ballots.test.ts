@@ -11,6 +11,7 @@ import {
   TIMEOUT_WINDOWS,
 } from "../../../../node/core/limits.ts";
 import { listed, EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
+import "../../../../node/tools/table.ts";
 import { decodeFrame, encodeFrame } from "../../../../node/wire/codec.ts";
 import { change, idsOf, set, viewMember, viewOf } from "../support.ts";
 

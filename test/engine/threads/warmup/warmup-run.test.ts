@@ -11,7 +11,7 @@ import { allocateArena } from "../../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../../node/engine/recording/shape.ts";
 import type { StartMessage } from "../../../../node/engine/threads/messages.ts";
 import { RunLoad } from "../../../../node/engine/threads/run.ts";
-import { loadRunners } from "../../../../node/engine/threads/runners.ts";
+import { loadRunners } from "../../../../node/engine/threads/tools.ts";
 import { PASSES, WARMUP_LEAD_MS, SETTLE_MS } from "../../../../node/engine/threads/warmup/warmup-plan.ts";
 import { WARMUP, WarmupRun } from "../../../../node/engine/threads/warmup/warmup-run.ts";
 import type { Plan } from "../../../../node/plan/types.ts";

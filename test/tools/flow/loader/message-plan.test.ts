@@ -6,6 +6,7 @@ import { loadSource } from "../../../../node/cli/source/load-source.ts";
 import { overrideLoad } from "../../../../node/loader/overrides.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { FOREVER_MS } from "../../../../node/plan/syntax/forever.ts";
+import "../../../../node/tools/table.ts";
 
 const io = { env: {}, stderr: { write() {} } };
 const load = async (url, values = {}) => JSON.parse((await loadSource(url, values, io)).document);

@@ -11,6 +11,7 @@ import { after, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { load } from "../../../../node/loader/load.ts";
+import "../../../../node/tools/table.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../../../node/loadswarm.sh", import.meta.url));
 const ORIGIN = "http://127.0.0.1:1";

@@ -13,6 +13,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { masked } from "../../../../node/agent/history/masking.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
+import "../../../../node/tools/table.ts";
 import { MAIN } from "../../../support/program.ts";
 
 const loadswarm = (...args) => promisify(execFile)(process.execPath, [MAIN, ...args]);

@@ -9,6 +9,7 @@ import { allocateArena } from "../../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../../node/engine/recording/shape.ts";
 import { standaloneContext } from "../../../../node/engine/threads/standalone-context.ts";
 import { compileScript } from "../../../../node/tools/k6/loader/compile/compile.ts";
+import { k6 } from "../../../../node/tools/k6/row.ts";
 import { inspectScript } from "../../../../node/tools/k6/runtime/inspect.ts";
 import { ScriptRunner } from "../../../../node/tools/k6/runtime/runner.ts";
 import { rowsOf } from "../../../engine/session/support.ts";
@@ -28,6 +29,7 @@ export async function loadFile(file: string, settings = {}) {
   const executor = { kind: "per-vu-iterations", vus: 10_000, iterations: 1, maxDurationMs: 1000 };
   const plan = {
     kind: "k6",
+    ...k6.traits,
     targets: [],
     scenarios: [{ name: "main", exec: "default", flow: [], executor, startTimeMs: 0, gracefulStopMs: 0 }],
     thresholds: selectors.map((tags) => ({ tags })),

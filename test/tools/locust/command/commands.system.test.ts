@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import "../../../../node/tools/table.ts";
 import { DEFAULT_OPTIONS } from "../../../../examples/target/options.ts";
 import { startTarget as startShop } from "../../../../examples/target/target.ts";
 import { startAgent } from "../../../../node/api/start.ts";

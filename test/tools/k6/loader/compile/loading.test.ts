@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { loadScript } from "../../../../../node/tools/k6/loader/load-script.ts";
+import "../../../../../node/tools/table.ts";
 import { write } from "./harness.ts";
 
 async function load(files, env = []) {

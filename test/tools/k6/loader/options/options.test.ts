@@ -8,6 +8,7 @@ import { combineOptions } from "../../../../../node/tools/k6/loader/options/comb
 import { documentOf, inTermsOfOptions } from "../../../../../node/tools/k6/loader/options/document.ts";
 import { OptionError } from "../../../../../node/tools/k6/loader/options/values.ts";
 import { OPTIONS } from "../../../../../node/tools/k6/plan/option-table.ts";
+import "../../../../../node/tools/table.ts";
 import { forSeeds } from "../../../../support/random.ts";
 
 function translate(exported, variables = {}, flags = {}) {

@@ -1,0 +1,26 @@
+// Declares what the engine needs from a tool.
+
+import { Registry } from "../../common/registry.ts";
+import type { PlanTool } from "../../plan/tools.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { EngineFactory } from "./process-engine.ts";
+import type { Runners, Runtime } from "./runners.ts";
+
+export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
+  /** Runs the iterations in load threads. A tool has this or `engine`. */
+  runtime?(): Runtime;
+  /** Runs the test in processes of its own. */
+  engine?(): EngineFactory;
+}
+
+export const ENGINE_TOOLS = new Registry<EngineTool>();
+
+export function runtimeOf(plan: Plan): Runtime {
+  return ENGINE_TOOLS.of(plan).runtime!();
+}
+
+export function loadRunners(isInSandbox: boolean): Runners {
+  // While it waits for its plan, a thread loads the first runtime that it could get, which is the most common one.
+  ENGINE_TOOLS.all().find(({ traits }) => (traits.runsInSandbox ?? false) === isInSandbox)!.runtime!();
+  return (plan) => runtimeOf(plan).runnersOf(plan);
+}
