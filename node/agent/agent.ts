@@ -188,6 +188,7 @@ export class Agent {
       },
       event: (event) => this.#event(event),
       runEffect: (effect) => void this.support().then(({ work }) => work.take(effect)),
+      broken: (error) => this.#broken(error),
     });
     this.#metrics = this.#createMetrics(config);
     this.samples = new AgentSamples(network.samples, this.#shell.machine);
@@ -599,6 +600,19 @@ export class Agent {
     this.#engine.assign(assignment);
     if (plan.observe !== undefined)
       void this.support().then((support) => this.#isInEngine(run) && support.observe(run, plan));
+  }
+
+  /**
+   * Stops the load and ends the process, because a wrong load is worse than a restart. Ending the lease would not do, since
+   * a plan with `onMinority: hold` ignores it. The other members take over as they do after a crash.
+   */
+  #broken(error: Error): void {
+    this.log.error({ invariant: error.message }, "an assertion has failed, so this agent stops its load and exits");
+    void this.#engine.close();
+    // No caller can catch this, and every command ends with exit code 1 on an uncaught exception.
+    process.nextTick(() => {
+      throw error;
+    });
   }
 
   #isInEngine(run: string): boolean {

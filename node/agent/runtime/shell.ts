@@ -1,6 +1,7 @@
 // Runs the deterministic core in a real process: passes it each input with the current time and executes its effects.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { BrokenInvariant } from "../../core/assert.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";
 import { SwarmMachine } from "../../core/machine.ts";
@@ -23,6 +24,8 @@ export interface ShellOptions {
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
   runEffect(effect: Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
+  /** Reports that an assertion of the core has failed. The shell stops right afterwards. */
+  broken(error: BrokenInvariant): void;
 }
 
 /** setTimeout fires immediately if its delay is longer than this. */
@@ -58,7 +61,10 @@ export class Shell implements NetworkEvents {
   #timerAtMs = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | null = null;
   #whenLeft: () => void = () => {};
-  /** Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. */
+  /**
+   * Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. It
+   * also resolves when the core has broken, and so cannot leave any more.
+   */
   readonly left: Promise<void>;
 
   constructor(options: ShellOptions) {
@@ -87,6 +93,12 @@ export class Shell implements NetworkEvents {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
         for (const effect of this.machine.handle(next, this.#options.clock.localMs())) this.#run(effect);
       }
+    } catch (error) {
+      // The caller could swallow the error: the network, for example, would only close the link that brought the input.
+      if (!(error instanceof BrokenInvariant)) throw error;
+      this.#options.broken(error);
+      this.stop();
+      this.#whenLeft();
     } finally {
       this.#busy = false;
     }
