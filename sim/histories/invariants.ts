@@ -1,8 +1,6 @@
 // Checks an executed history against the target's own counts and the summaries that the agents return at the end.
 //
 // The following is not checked, because it is not guaranteed:
-// - Arrivals may be sent twice if agents were partitioned or paused. Only the rate and the iteration count are
-// guaranteed.
 // - A plan with `onMinority: hold` may exceed its rate during a partition. So may a run that two swarms received before
 // they met, because each swarm offers the full rate.
 //
@@ -159,11 +157,8 @@ function falseEnds(run: Run, { state }: Summary, execution: Execution): Verdict 
   const hasTwin = execution.runs.some(
     ({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash,
   );
-  const cameTwice = wasPartitioned(execution) && execution.arrivals.distinct(run.id) < execution.arrivals.count(run.id);
   const isFalse =
-    state === "aborted"
-      ? !cameTwice && !mayBeMore(run, execution)
-      : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
+    state === "aborted" ? !mayBeMore(run, execution) : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
   return isFalse ? `${state} without cause` : null;
 }
 
@@ -187,7 +182,7 @@ function reports(run: Run, { iterations, agents }: Summary, execution: Execution
 }
 
 function sentOnce(run: Run, _: Summary, execution: Execution): Verdict {
-  if (mayBeMore(run, execution) || wasPartitioned(execution)) return null;
+  if (mayBeMore(run, execution)) return null;
   const [came, distinct] = [execution.arrivals.count(run.id), execution.arrivals.distinct(run.id)];
   return came === distinct ? null : `${came - distinct} of ${came} arrived twice`;
 }
