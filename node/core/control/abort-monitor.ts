@@ -7,7 +7,7 @@ import type { Plan } from "../../plan/types.ts";
 import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
-import { endAtMs } from "../runs/run-record.ts";
+import { endAtMs, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
 import { canRun } from "../view/levels.ts";
@@ -33,7 +33,7 @@ export class AbortMonitor {
   due(nowMs: number): RunRecord[] {
     const due: RunRecord[] = [];
     for (const run of this.#monitored(nowMs)) {
-      const startAtMs = run.control.startAtMs!;
+      const startAtMs = startMsOf(run);
       const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + ABORT_CHECK_EVERY_MS;
       if (nowMs < next) continue;
       this.#nextCheckMs.set(run.spec.id, nowMs + ABORT_CHECK_EVERY_MS);
@@ -45,7 +45,7 @@ export class AbortMonitor {
   nextDueMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const run of this.#monitored(nowMs)) {
-      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? run.control.startAtMs! + ABORT_CHECK_EVERY_MS);
+      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? startMsOf(run) + ABORT_CHECK_EVERY_MS);
     }
     return next;
   }

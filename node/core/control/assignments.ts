@@ -1,7 +1,8 @@
 // Spreads run records through the swarm, assigns this agent's share of each run to its load engine, and renews the
 // engine's lease.
 
-import { type Segment, withLaterGains } from "../../plan/schedule/schedule.ts";
+import { type Segment, stripeAt, withLaterGains } from "../../plan/schedule/schedule.ts";
+import { assert } from "../assert.ts";
 import type { Frame } from "../frame.ts";
 import type { TimeSync } from "../gossip/time-sync.ts";
 import { Handovers } from "../handover/handovers.ts";
@@ -177,6 +178,8 @@ export class Assignments {
     // An engine with a later start reaches each arrival later than the others, who may have sent it before a share moved.
     const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
     const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;
+    assertWithin(segments, share);
+    assert(abort === undefined || stopAtMs !== null, "an aborted run has a stop time");
     const leftAtMs = this.#leaving.atMs();
     const endMs = Math.min(endAtMs(run), leftAtMs, untilMs);
     // As in k6, `test.abort()` interrupts the iterations in flight.
@@ -202,4 +205,15 @@ export class Assignments {
       },
     });
   }
+}
+
+/** The first segment also covers all earlier times, so its own time may be the later one after swarm time has stepped back. */
+function assertWithin(segments: readonly Segment[], share: readonly Segment[]): void {
+  segments.forEach(({ fromMs, stripe }, i) => {
+    assert(i < 2 || segments[i - 1]!.fromMs <= fromMs, "the segments of an assignment go forward in time");
+    if (segments === share || stripe.width === 0) return;
+    const { low, width } = stripeAt(share, fromMs);
+    const isWithin = low <= stripe.low && stripe.low + stripe.width <= low + width;
+    assert(isWithin, "an assignment lies within the member's stripe");
+  });
 }

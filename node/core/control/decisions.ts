@@ -10,7 +10,7 @@ import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
-import { idOf, isOpen, RECEIPTS_LEVEL, sendsReceipts } from "../runs/decision-record.ts";
+import { idOf, isOpen } from "../runs/decision-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { canRun } from "../view/levels.ts";
 import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircle, withoutMisses } from "./misses.ts";
@@ -129,7 +129,7 @@ export class Decisions {
 
   #missesOf(run: RunRecord, decision: Decision): readonly Miss[] {
     if (decision.misses !== undefined) return decision.misses;
-    if (isOverruled(run, decision) || !sendsReceipts(this.#deps.membership.agreement.view)) return [];
+    if (isOverruled(run, decision)) return [];
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
     const zoning = zoningOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
@@ -163,9 +163,7 @@ export class Decisions {
   #close(run: RunRecord, nowMs: number): boolean {
     const { membership, change } = this.#deps;
     const [{ agreement }, self] = [membership, membership.own().id];
-    const members = agreement.view.members.filter(
-      (one) => !agreement.isExcluded(one.id) && canRun(one, { level: RECEIPTS_LEVEL }),
-    );
+    const members = agreement.view.members.filter((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
     if (members.sort((a, b) => a.fromWindow - b.fromWindow)[0]?.id !== self || !agreement.hasLease(nowMs)) return false;
     const { spec, control } = run;
     const decisions = control.decisions!.filter(isOpen).flatMap((decision) => {

@@ -13,6 +13,7 @@ import type { Zoning } from "../membership/run-stripes.ts";
 import { isComputable, stripesWithout } from "../phases/shares.ts";
 import type { Absence, Decision, MemberId, Miss, RunRecord } from "../records.ts";
 import { MAX_MISSES } from "../runs/decision-record.ts";
+import { startMsOf } from "../runs/run-record.ts";
 import { hash32 } from "../view/rings.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -26,9 +27,9 @@ interface Divergence {
   readonly mayRaise: boolean;
 }
 
-export function divergenceOf({ control }: RunRecord, decision: Decision): Divergence {
-  const { decisions = [], scaling } = control;
-  const [{ rate }, startAtMs] = [decision, control.startAtMs!];
+export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
+  const { decisions = [], scaling } = run.control;
+  const [{ rate }, startAtMs] = [decision, startMsOf(run)];
   if (rate === undefined) return { fromMs: decision.fromMs, maxFactor: 0, mayRaise: false };
   const factors = scaling?.factors ?? [];
   const sinceMs = (atMs: number): number => Math.max(0, Math.ceil(atMs - startAtMs));
@@ -106,7 +107,7 @@ export function bounded(misses: readonly Miss[]): readonly Miss[] {
 /** Extends misses until the run has passed the numbers that a member at the former rate may have reached. */
 export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readonly Miss[]): readonly Miss[] {
   if (decision.rate === undefined || misses.length === 0) return misses;
-  const [startAtMs, factors] = [run.control.startAtMs!, run.control.scaling?.factors ?? []];
+  const [startAtMs, factors] = [startMsOf(run), run.control.scaling?.factors ?? []];
   const { fromMs, maxFactor } = divergenceOf(run, decision);
   const sinceMs = Math.ceil(fromMs - startAtMs);
   const former = [...factors.filter((one) => one.fromMs < sinceMs), { fromMs: sinceMs, factor: maxFactor }];

@@ -124,7 +124,7 @@ export class Publisher {
     const orderedAtMs = Math.max(nowMs, (scaling?.orderedAtMs ?? 0) + 1);
     const rate = { factor, previousMs: scaling?.orderedAtMs ?? 0 };
     const decision = { decidedAtMs: orderedAtMs, fromMs: fromMs ?? nowMs, rate };
-    const decided = toAcknowledge(run.spec.plan, decision, this.#membership.agreement.view);
+    const decided = toAcknowledge(run.spec.plan, decision);
     return { kind: "scaled", run: this.amend(run, { scaling: { orderedAtMs, factors }, ...decided }, nowMs), fromMs };
   }
 

@@ -1,5 +1,25 @@
-// The entry point for work that is done once in a run: fixed iterations, unique rows, a script's iteration numbers and
-// late arrivals. What is left of it follows its VU when members come and go. Other runs pass through unchanged.
+// Moves work that a run does only once between the members, as they come and go. Other runs pass through unchanged.
+//
+// An arrival rate needs no handover, because the clock tells a new owner where to continue. With "1,000 iterations" only
+// the agent that runs a VU knows how far it has come. A shared counter would cost a round trip for each iteration, and
+// starting again would repeat work. So each agent counts alone, and sends what is left when a VU moves.
+//
+// A *pool* is a sequence of numbers that are used at most once each: fixed iterations, a script's `iterationInTest`, the
+// rows of a `unique` table, or late arrivals. With V VUs, number n is *round* floor(n / V) of VU n mod V. For fixed
+// iterations, round 7 is simply the VU's eighth iteration. A *range* is a run of consecutive rounds of one VU.
+//
+// For example, agent A runs VU 5, which has the range [0, 100) and starts 4 iterations a second.
+//
+//   At round 20, A reserves the next 2.5 s for itself, which is up to round 30, and tells its neighbour B of [30, 100). A is
+//   the *primary* and B its *backup*. A starts round 30 only after B has acknowledged a newer list, such as [34, 100).
+//
+//   If A leaves at round 23, it first has B acknowledge a list without VU 5. It then transfers [23, 100) to the VU's new
+//   owner C, the *recipient*, and repeats that until C acknowledges it. Nothing is lost.
+//
+//   If A crashes at round 23, B waits until a view has removed A and A's lease has ended, and transfers [30, 100) to C.
+//   Rounds 23 to 29 are lost, because B cannot know whether A ran them.
+//
+// A fault can therefore lose rounds, but cannot repeat them.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
@@ -10,8 +30,7 @@ import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { levelOf } from "../view/levels.ts";
-import { Owners, takerLevelOf, takesHandovers } from "./owners.ts";
+import { isRecipient, Owners } from "./owners.ts";
 import { RunHandover } from "./run-handover.ts";
 
 export interface Deps {
@@ -38,7 +57,7 @@ export class Handovers {
     if (!this.#hasRanges(run)) return null;
     const { membership, leavesAtMs } = this.#deps;
     const { view } = membership.agreement;
-    const handsOver = leavesAtMs() < endAtMs(run) && this.#hasTaker(takerLevelOf(run));
+    const handsOver = leavesAtMs() < endAtMs(run) && this.#hasRecipient(run);
     const orders = this.#runs.get(run.spec.id)?.orders ?? [];
     return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
   }
@@ -50,7 +69,7 @@ export class Handovers {
     if (leavesAtMs() !== Number.POSITIVE_INFINITY) {
       const isAwaited = leavesAtMs() < endAtMs(run) || isInTime(membership.own().untilMs);
       return {
-        handsOver: isAwaited && run.control.stopAtMs === null && this.#hasTaker(takerLevelOf(run)),
+        handsOver: isAwaited && run.control.stopAtMs === null && this.#hasRecipient(run),
         expectsUntilMs: 0,
       };
     }
@@ -105,13 +124,13 @@ export class Handovers {
 
   /** Returns true if an agent that leaves has nothing more that another member could take. */
   isHandedOver(nowMs: number): boolean {
-    return !this.#hasTaker(HANDOVER.level) || this.#underWay(nowMs).every((handover) => handover.isEmpty());
+    return this.#underWay(nowMs).every(({ run, handover }) => handover.isEmpty() || !this.#hasRecipient(run));
   }
 
-  #underWay(nowMs: number): RunHandover[] {
+  #underWay(nowMs: number): { run: RunRecord; handover: RunHandover }[] {
     return [...this.#runs].flatMap(([id, handover]) => {
       const run = this.#deps.runs.get(id);
-      return run !== undefined && this.#isUnderWay(run, nowMs) && handover.needsTurns() ? [handover] : [];
+      return run !== undefined && this.#isUnderWay(run, nowMs) && handover.needsTurns() ? [{ run, handover }] : [];
     });
   }
 
@@ -121,15 +140,12 @@ export class Handovers {
   }
 
   #hasRanges(run: RunRecord): boolean {
-    if (levelOf(this.#deps.membership.own()) < HANDOVER.level) return false;
     return hasArrivals(run) || poolsOf(run.spec.plan).some((pool) => pool.isMovable);
   }
 
-  #hasTaker(level: number): boolean {
+  #hasRecipient({ spec }: RunRecord): boolean {
     const { membership } = this.#deps;
-    return membership.agreement.view.ids.some(
-      (id) => id !== membership.own().id && takesHandovers(membership, id, level),
-    );
+    return membership.agreement.view.ids.some((id) => id !== membership.own().id && isRecipient(membership, id, spec));
   }
 
   #of(run: RunRecord): RunHandover {

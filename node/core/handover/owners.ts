@@ -1,57 +1,49 @@
 // Finds the member that should hold a VU's ranges now.
 
-import { poolsOf } from "../../plan/schedule/pools.ts";
 import { owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
-import { HANDOVER, startOf } from "../limits.ts";
+import { assert } from "../assert.ts";
+import { startOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
-import type { MemberId, RunRecord } from "../records.ts";
-import { levelOf } from "../view/levels.ts";
+import type { MemberId, RunRecord, RunSpec } from "../records.ts";
+import { canRun } from "../view/levels.ts";
 
-/** From this protocol level on, an agent lends iteration numbers and takes over VUs that have a row. */
-export const LENDING_LEVEL = 3;
-
-/** Returns the protocol level that an agent needs to take the ranges of a run. */
-export function takerLevelOf({ spec }: RunRecord): number {
-  return poolsOf(spec.plan).some(({ hasVuRows }) => hasVuRows) ? LENDING_LEVEL : HANDOVER.level;
-}
-
-/** Returns true if another agent is a member that stays and that has this protocol level. */
-export function takesHandovers({ agreement, members }: Membership, id: MemberId, level: number): boolean {
+/** Returns true if an agent can be sent ranges of a run, because it is a member that stays and that can run the plan. */
+export function isRecipient({ agreement, members }: Membership, id: MemberId, spec: RunSpec): boolean {
   const member = agreement.view.memberOf(id);
-  if (member === undefined || levelOf(member) < level || agreement.isExcluded(id)) return false;
+  if (member === undefined || !canRun(member, spec) || agreement.isExcluded(id)) return false;
   return members.get(id)?.state === "alive";
 }
 
 export class Owners {
   /** These are the other members that can run the ranges. */
-  readonly takers: readonly MemberId[];
+  readonly recipients: readonly MemberId[];
   readonly #self: MemberId;
   readonly #ids: readonly MemberId[];
-  readonly #isTaker: readonly boolean[];
+  readonly #isRecipient: readonly boolean[];
   readonly #stripes: readonly Stripe[];
-  /** A VU never leaves its zone, so each zone has its own takers. */
-  readonly #groups: readonly (Group & { readonly takers: readonly MemberId[]; readonly isOwn: boolean })[];
+  /** A VU never leaves its zone, so each zone has its own recipients. */
+  readonly #groups: readonly (Group & { readonly recipients: readonly MemberId[]; readonly isOwn: boolean })[];
   /** True if this agent can run ranges itself. */
   readonly staysHere: boolean;
 
   /** `isClosed` is true if this agent will run no more of the run. */
   constructor(membership: Membership, run: RunRecord, isClosed: boolean, nowMs: number) {
-    const [{ control }, level] = [run, takerLevelOf(run)];
+    const { control, spec } = run;
     const { chain, view: newest } = membership.agreement;
     const view = chain.all().findLast(({ fromWindow }) => startOf(fromWindow) <= nowMs) ?? newest;
     const absences = (control.absences ?? []).filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
     const absent = new Set(absences.map(({ member }) => member));
     this.#self = membership.own().id;
     this.#ids = view.ids;
-    this.#isTaker = view.ids.map((id) => id !== this.#self && !absent.has(id) && takesHandovers(membership, id, level));
-    const zoning = zoningOf(run.spec, membership.members);
+    this.#isRecipient = view.ids.map((id) => id !== this.#self && !absent.has(id) && isRecipient(membership, id, spec));
+    const zoning = zoningOf(spec, membership.members);
     this.#groups = groupsIn(view, absent, zoning).map((group, i) => ({
       ...group,
-      takers: group.positions.filter((at) => this.#isTaker[at]).map((at) => view.ids[at]!),
+      recipients: group.positions.filter((at) => this.#isRecipient[at]).map((at) => view.ids[at]!),
       isOwn: zoning === undefined || zoning.zones[i]!.name === membership.own().zone,
     }));
-    this.takers = this.#groups.flatMap(({ takers }) => takers);
+    this.recipients = this.#groups.flatMap(({ recipients }) => recipients);
     this.#stripes = stripesIn(view, this.#groups);
     // A newcomer's clock may be a little behind that of the sender, so the newest view counts too.
     const isMember = view.positionOf(this.#self) >= 0 || newest.positionOf(this.#self) >= 0;
@@ -64,7 +56,9 @@ export class Owners {
    */
   destinationOf(vu: number): MemberId | null {
     const at = position(vu);
-    const { positions, takers, isOwn } = this.#groups.find(({ stripe }) => owns(stripe, vu))!;
+    const group = this.#groups.find(({ stripe }) => owns(stripe, vu));
+    assert(group !== undefined, "the zones of a run cover the whole circle");
+    const { positions, recipients, isOwn } = group;
     let [low, high] = [0, positions.length - 1];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -73,8 +67,8 @@ export class Owners {
       else low = middle + 1;
     }
     const owner = positions[low];
-    if (owner !== undefined && this.#isTaker[owner]) return this.#ids[owner]!;
-    return this.staysHere && isOwn ? null : (takers[vu % takers.length] ?? null);
+    if (owner !== undefined && this.#isRecipient[owner]) return this.#ids[owner]!;
+    return this.staysHere && isOwn ? null : (recipients[vu % recipients.length] ?? null);
   }
 
   /** Returns false for a VU of another zone, whose ranges this agent may keep as a backup but must not run. */

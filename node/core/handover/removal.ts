@@ -4,26 +4,30 @@ import type { Agreement } from "../agreement/agreement.ts";
 import { startOf } from "../limits.ts";
 import type { LineageId, MemberId } from "../records.ts";
 
-/** The holder of some ranges and its backup were both members of this view. */
+/** The primary, which runs some ranges, and its backup were both members of this view. */
 export interface Pair {
-  readonly holder: MemberId;
+  readonly primary: MemberId;
   readonly backup: MemberId;
   readonly lineage: LineageId;
   view: number;
 }
 
 /**
- * Returns "holder" once a view that lacks the holder and keeps the backup is in effect, "backup" if the backup was removed
+ * Returns "primary" once a view that lacks the primary and keeps the backup is in effect, "backup" if the backup was removed
  * first or at the same time, and "unknown" if this agent has missed views. Otherwise it advances the pair's view as far as
- * both are members, and returns null.
+ * both are members, and returns "neither".
  */
-export function firstRemoved(pair: Pair, agreement: Agreement, nowMs: number): "holder" | "backup" | "unknown" | null {
+export function firstRemoved(
+  pair: Pair,
+  agreement: Agreement,
+  nowMs: number,
+): "primary" | "backup" | "neither" | "unknown" {
   if (agreement.lineage.id !== pair.lineage) return "unknown";
   for (; pair.view < agreement.view.number; pair.view++) {
     const next = agreement.chain.at(pair.view + 1);
     if (next === undefined) return "unknown";
     if (next.positionOf(pair.backup) < 0) return "backup";
-    if (next.positionOf(pair.holder) < 0) return nowMs >= startOf(next.fromWindow) ? "holder" : null;
+    if (next.positionOf(pair.primary) < 0) return nowMs >= startOf(next.fromWindow) ? "primary" : "neither";
   }
-  return null;
+  return "neither";
 }

@@ -4,12 +4,13 @@
 // a round that the backup may hold, until the backup has acknowledged a newer list without it.
 
 import { keyOf, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
+import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { MemberId, RunRecord } from "../records.ts";
+import type { MemberId, RunRecord, RunSpec } from "../records.ts";
 import { firstInHashOrder } from "../view/rings.ts";
-import { takerLevelOf, takesHandovers } from "./owners.ts";
+import { isRecipient } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
@@ -27,7 +28,7 @@ export class Reservation {
   /** The engine must begin no round of a pool from its limit on. */
   limits: readonly number[];
   readonly #pools: readonly Pool[];
-  readonly #backupLevel: number;
+  readonly #spec: RunSpec;
   readonly #membership: Membership;
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   #pair: Pair | null = null;
@@ -43,7 +44,7 @@ export class Reservation {
 
   constructor(run: RunRecord, membership: Membership, send: (to: MemberId, message: Omit<Handover, "run">) => void) {
     const pools = (this.#pools = poolsOf(run.spec.plan));
-    this.#backupLevel = takerLevelOf(run);
+    this.#spec = run.spec;
     this.#membership = membership;
     this.#send = send;
     this.limits = pools.map(() => NO_LIMIT);
@@ -55,7 +56,7 @@ export class Reservation {
     return this.#sent().some(({ ranges }) => overlap(range, ranges.get(keyOf(range))));
   }
 
-  /** Estimates how many rounds each pool needs. `startsMs` has the start of each pool's scenario. */
+  /** Estimates how many iterations each VU will start in the next seconds. `startsMs` has each pool's start time. */
   measure({ held, isLimited }: RangeReport, atMs: number, startsMs: readonly number[]): void {
     const { rounds, atMs: beforeMs } = this.#before;
     const isSampled = atMs - beforeMs >= HANDOVER.minSampleMs;
@@ -85,12 +86,12 @@ export class Reservation {
     const removed = firstRemoved(this.#pair, agreement, nowMs);
     const sent = this.#sent();
     const hasExpired = sent.length > 0 && nowMs > sent.at(-1)!.untilMs + HANDOVER.voidAfterMs;
-    if (removed === null && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs))) return [];
+    if (removed === "neither" && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs))) return [];
     this.#pair = null;
     this.#acknowledged = null;
     this.#pending = null;
     this.limits = this.#pools.map(() => NO_LIMIT);
-    return removed === "holder" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
+    return removed === "primary" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
 
   /** Repeats a list that has not been acknowledged. The backup accepts it only under the view that it names. */
@@ -99,7 +100,8 @@ export class Reservation {
     if (pending === null || nowMs < pending.sentAtMs + HANDOVER.retryMs) return;
     pending.sentAtMs = nowMs;
     const { sequence, untilMs, ranges } = pending;
-    const { backup, view } = this.#pair!;
+    assert(this.#pair !== null, "a list is pending only while there is a backup");
+    const { backup, view } = this.#pair;
     this.#send(backup, { kind: "backup", sequence, view, untilMs, ranges: [...ranges.values()] });
   }
 
@@ -130,6 +132,7 @@ export class Reservation {
     const untilMs = nowMs + HANDOVER.validMs;
     this.#pending = { sequence: ++this.#sequence, ranges, limits, untilMs, sentAtMs: Number.NEGATIVE_INFINITY };
     this.#isStale = false;
+    this.#assertLimits();
     this.repeat(nowMs);
   }
 
@@ -138,6 +141,13 @@ export class Reservation {
     this.#acknowledged = this.#pending;
     this.#pending = null;
     this.limits = this.#acknowledged.limits;
+    this.#assertLimits();
+  }
+
+  #assertLimits(): void {
+    for (const { ranges } of this.#sent())
+      for (const { pool, from } of ranges.values())
+        assert(this.limits[pool]! <= from, "the engine may begin no round that the backup may hold");
   }
 
   #sent(): Sent[] {
@@ -147,11 +157,13 @@ export class Reservation {
   #choosePair(): Pair | null {
     const membership = this.#membership;
     const { agreement, neighbours } = membership;
-    const holder = membership.own().id;
-    const able = neighbours.filter((id) => takesHandovers(membership, id, this.#backupLevel));
-    // The sequence makes the choice differ after a backup that could not be reached.
-    const [backup] = agreement.isMember() ? firstInHashOrder(`${holder} ${this.#sequence}`, able, 1) : [];
-    return backup === undefined ? null : { holder, backup, lineage: agreement.lineage.id, view: agreement.view.number };
+    const primary = membership.own().id;
+    const able = neighbours.filter((id) => isRecipient(membership, id, this.#spec));
+    // The sequence number is hashed too, so that a retry can pick another backup.
+    const [backup] = agreement.isMember() ? firstInHashOrder(`${primary} ${this.#sequence}`, able, 1) : [];
+    return backup === undefined
+      ? null
+      : { primary, backup, lineage: agreement.lineage.id, view: agreement.view.number };
   }
 }
 

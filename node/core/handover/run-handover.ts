@@ -1,17 +1,18 @@
 // Moves the ranges of one run between this agent's engine and the other members.
 //
-// A range is in one place at a time, and is never sent to a second member. A fault can therefore lose rounds, but cannot
-// repeat them.
+// A range is in one place at a time: in the engine, in a transfer to one member, or *loose* between the two. A transfer
+// is never redirected, because its first recipient may already run it.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { latePoolsOf } from "../../plan/schedule/late-pools.ts";
 import { keyOf, type Order, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
+import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunRecord } from "../records.ts";
-import { Loans } from "./loans.ts";
+import { Blocks } from "./blocks.ts";
 import type { Owners } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
 import { overlap, Reservation } from "./reservation.ts";
@@ -33,7 +34,7 @@ export class RunHandover {
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   readonly #reservation: Reservation;
-  readonly #loans: Loans;
+  readonly #blocks: Blocks;
   /** The engine had these ranges at its latest report, which is outdated until it has applied the order `#awaited`. */
   #held: readonly Range[] = [];
   #applied = 0;
@@ -48,7 +49,7 @@ export class RunHandover {
   readonly #transfers = new Map<number, Transfer>();
   /** This holds the sender and sequence of each transfer that has arrived, because a sender repeats it. */
   readonly #received = new Set<string>();
-  /** This agent is the backup of these members. */
+  /** This agent is the backup of these primaries. */
   readonly #backups = new Map<MemberId, Pair & { readonly message: Handover }>();
 
   constructor(run: RunRecord, membership: Membership, out: Outbox) {
@@ -57,7 +58,7 @@ export class RunHandover {
     this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan)];
     this.#send = (to, message) => out.send(to, { handover: { run: spec.id, ...message } });
     this.#reservation = new Reservation(run, membership, this.#send);
-    this.#loans = new Loans(this.#pools, membership, this.#send);
+    this.#blocks = new Blocks(this.#pools, this.#send);
     this.#limits = this.#reservation.limits;
   }
 
@@ -87,7 +88,7 @@ export class RunHandover {
       this.#applied = Math.max(this.#applied, report.applied);
       this.orders = this.orders.filter(({ sequence }) => sequence > report.applied);
       this.#keep(report.released);
-      this.#loans.report(report);
+      this.#blocks.report(report);
       this.#reservation.measure(report, atMs, this.#startsMs(run));
       if (isLast) this.#loose = this.#loose.concat(this.orders.flatMap(({ add }) => add));
     }
@@ -105,14 +106,14 @@ export class RunHandover {
       return void (this.#transfers.get(sequence)?.to === from && this.#transfers.delete(sequence));
     if (kind === "stored") return this.#reservation.acknowledged(from, sequence);
     if (!ranges.every((range) => this.#isValid(range))) return;
-    if (kind === "request") return this.#order([], [], this.#loans.lend(from, ranges, this.#held));
+    if (kind === "request") return this.#order([], [], this.#blocks.cutFor(from, ranges, this.#held));
     this.#followViews(nowMs);
     const reply = { sequence, view: 0, untilMs: 0, ranges: [] };
     if (kind === "transfer") {
       const id = `${from} ${sequence}`;
       if (!this.#received.has(id)) this.#loose = this.#loose.concat(ranges);
       this.#received.add(id);
-      this.#loans.received(ranges);
+      this.#blocks.received(ranges);
       return this.#send(from, { kind: "received", ...reply });
     }
     const { agreement } = this.#membership;
@@ -120,7 +121,7 @@ export class RunHandover {
     if (message.view !== view.number || view.positionOf(from) < 0 || !agreement.isMember()) return;
     if (sequence < (this.#backups.get(from)?.message.sequence ?? 0)) return;
     const backup = this.#membership.own().id;
-    this.#backups.set(from, { holder: from, backup, lineage: lineage.id, view: view.number, message });
+    this.#backups.set(from, { primary: from, backup, lineage: lineage.id, view: view.number, message });
     this.#send(from, { kind: "stored", ...reply });
   }
 
@@ -135,6 +136,7 @@ export class RunHandover {
     keepsBackup: boolean,
     nowMs: number,
   ): void {
+    assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;
     const endsMs = this.#startsMs(run).map(
@@ -145,8 +147,8 @@ export class RunHandover {
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
       if (this.#isLate(range)) return keepsLate;
-      // Borrowed numbers that are left cost only a gap.
-      const isLeftOver = !now.staysHere && this.#loans.isLoan(range) && this.#loans.borrowerOf(range) === null;
+      // What is left of a block costs only a gap.
+      const isLeftOver = !now.staysHere && this.#blocks.isBlock(range) && this.#blocks.requesterOf(range) === null;
       return nowMs < endsMs[range.pool]! && !isLeftOver;
     };
     this.#held = this.#held.filter(isNeeded);
@@ -156,20 +158,20 @@ export class RunHandover {
     const moves = (range: Range): boolean => destinationOf(range) !== null;
     const moving = isCurrent ? this.#held.filter(moves) : [];
     if (isCurrent) {
-      const kept = keepsBackup ? this.#held.filter((range) => !moves(range) && !this.#loans.isLoan(range)) : [];
+      const kept = keepsBackup ? this.#held.filter((range) => !moves(range) && !this.#blocks.isBlock(range)) : [];
       const waiting = [...(keepsBackup ? moving : this.#held), ...this.#loose.filter(moves)];
       reservation.renew(
         kept,
         waiting.some((range) => reservation.covers(range)),
         nowMs,
       );
-      this.#loans.borrow([...this.#held, ...this.#loose], now, nowMs);
+      this.#blocks.request([...this.#held, ...this.#loose], now, nowMs);
     }
     reservation.repeat(nowMs);
     const mayAdd = (range: Range): boolean =>
-      isCurrent && isReady && !this.isClosed && (this.#loans.isLoan(range) || now.isInOwnZone(range.vu));
+      isCurrent && isReady && !this.isClosed && (this.#blocks.isBlock(range) || now.isInOwnZone(range.vu));
     const add = this.#route(destinationOf, mayAdd);
-    // The last agent of a zone would wait in vain for a taker before it exits.
+    // The last agent of a zone would wait in vain for a recipient before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
     this.#order(
       moving.filter((range) => !reservation.covers(range)),
@@ -190,13 +192,13 @@ export class RunHandover {
    */
   #destinations(now: Owners, soon: Owners): (range: Range) => MemberId | null {
     const early = new Set<number>();
-    for (const { pool, vu } of [...this.#held, ...this.#loose].filter((range) => !this.#loans.isLoan(range))) {
+    for (const { pool, vu } of [...this.#held, ...this.#loose].filter((range) => !this.#blocks.isBlock(range))) {
       const { kind } = this.#pools[pool]!;
       if ((kind === "numbers" || kind === "rows") && soon.destinationOf(vu) === null) early.add(pool);
     }
     return (range) => {
       const { pool, vu } = range;
-      if (this.#loans.isLoan(range)) return this.#loans.borrowerOf(range);
+      if (this.#blocks.isBlock(range)) return this.#blocks.requesterOf(range);
       // A VU that moves logs in again with its row, which is worth it only to save its iterations.
       if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(vu)) return null;
       return (early.has(pool) ? soon : now).destinationOf(vu);
@@ -209,6 +211,7 @@ export class RunHandover {
     if (loose.length === 0) return add;
     const inEngine = new Set(this.#held.map(keyOf));
     const batches = new Map<MemberId, Range[]>();
+    const sentBefore = this.#sequence;
     for (const range of loose) {
       const to = destinationOf(range);
       if (to === null && mayAdd(range) && (this.#isLate(range) || !inEngine.has(keyOf(range)))) {
@@ -223,6 +226,9 @@ export class RunHandover {
         batches.get(to)!.push(range);
       }
     }
+    const sent = [...this.#transfers].flatMap(([sequence, { ranges }]) => (sequence > sentBefore ? ranges : []));
+    assert(add.length + this.#loose.length + sent.length === loose.length, "each range goes to exactly one place");
+    assert(!sent.some((range) => this.#reservation.covers(range)), "no transfer overlaps what the backup may hold");
     return add;
   }
 
@@ -246,14 +252,14 @@ export class RunHandover {
       this.#order(forfeited, []);
       if (this.isClosed) this.#forfeited = [];
     }
-    for (const [holder, pair] of this.#backups) {
+    for (const [primary, pair] of this.#backups) {
       const { agreement } = this.#membership;
       const removed = firstRemoved(pair, agreement, nowMs);
-      // The holder may run what it has reserved until its lease has certainly ended.
-      const mayRun = (agreement.followed(nowMs)?.number ?? 0) <= pair.view || agreement.isHolder(holder, nowMs);
-      if (removed === null || (removed === "holder" && mayRun)) continue;
-      this.#backups.delete(holder);
-      if (removed === "holder" && nowMs <= pair.message.untilMs) this.#loose = this.#loose.concat(pair.message.ranges);
+      // The primary may run what it has reserved until its lease has certainly ended.
+      const mayRun = (agreement.followed(nowMs)?.number ?? 0) <= pair.view || agreement.isHolder(primary, nowMs);
+      if (removed === "neither" || (removed === "primary" && mayRun)) continue;
+      this.#backups.delete(primary);
+      if (removed === "primary" && nowMs <= pair.message.untilMs) this.#loose = this.#loose.concat(pair.message.ranges);
     }
   }
 

@@ -198,7 +198,7 @@ export class Director {
     if (changed.length === 0) return null;
     const fromMs = Math.min(...changed.map((one) => (one.untilMs === NEVER ? one.fromMs : one.untilMs)));
     const decision = { decidedAtMs: Math.ceil(nowMs), fromMs };
-    return { ...withAbsences(control, changed), ...toAcknowledge(spec.plan, decision, view) };
+    return { ...withAbsences(control, changed), ...toAcknowledge(spec.plan, decision) };
   }
 }
 

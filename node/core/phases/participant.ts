@@ -2,11 +2,12 @@
 // run's record names it, and reports on both.
 
 import { MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { assert } from "../assert.ts";
 import type { PhaseResult } from "../events.ts";
 import { MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
-import { isActive, teardownUntilMs } from "../runs/run-record.ts";
+import { isActive, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
 import type { OwnReport } from "./own-report.ts";
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
@@ -70,7 +71,7 @@ export class Participant {
   /** Returns the time before which this agent takes no share, whatever the views say. */
   readyFromMs(run: RunRecord): number {
     const fromMs = Math.max(this.#readyAtMs, this.#heldMs(run));
-    return fromMs <= run.control.startAtMs! ? LONG_AGO : fromMs;
+    return fromMs <= startMsOf(run) ? LONG_AGO : fromMs;
   }
 
   #heldMs({ control }: RunRecord): number {
@@ -123,6 +124,8 @@ export class Participant {
         ? ({ outcome: "failed", data: null, error } as const)
         : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
     const ended = { ...kept, endedAtMs: nowMs, ...(result.timedOut && { timedOut: true }) };
-    return { [phase]: { ...this.#begun.get(phase)!, result: ended } };
+    const begun = this.#begun.get(phase);
+    assert(begun !== undefined, "a phase that ends has begun");
+    return { [phase]: { ...begun, result: ended } };
   }
 }

@@ -5,6 +5,7 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
+import { assert } from "../assert.ts";
 import { PAST_SHARES_MS } from "../limits.ts";
 import { groupsIn, knowsZones, stripesIn, type Zoning } from "../membership/run-stripes.ts";
 import type { Absence, MemberId } from "../records.ts";
@@ -38,6 +39,7 @@ export function segmentsWithout(
     );
     const hasShare = fromMs >= readyFromMs && isComputable(step, zoning);
     const stripe = hasShare ? stripeOfShare(self, step, stripesWithout(absent, zoning)) : EMPTY_STRIPE;
+    assert(stripe.width === 0 || !absent.has(self), "a member that is absent from a run has no share of it");
     const last = segments.at(-1)?.stripe;
     if (stripe.low !== last?.low || stripe.width !== last.width) segments.push({ fromMs, stripe });
   }

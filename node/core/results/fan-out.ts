@@ -1,27 +1,9 @@
 // Sends result queries to the members of a view, either over existing links or by dialling members directly.
-//
-// An older agent drops the results that it does not know from what it forwards, so a query passes through one only on
-// its way to other older agents.
 
 import type { Bitset, Scope } from "../frame.ts";
-import { FAN_OUT } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { LineageId, MemberId } from "../records.ts";
-import {
-  copyOf,
-  EMPTY_BITSET,
-  emptyBitset,
-  has,
-  insert,
-  insertAll,
-  isEmpty,
-  listed,
-  positionsOf,
-  remove,
-  removeAll,
-} from "../view/bitset.ts";
-import { olderIn } from "../view/levels.ts";
-import type { AgreedView } from "../view/view.ts";
+import { copyOf, emptyBitset, has, insert, isEmpty, listed, positionsOf, remove } from "../view/bitset.ts";
 import type { PendingQuery, PendingQueries } from "./pending-queries.ts";
 import { ranges, routes } from "./routes.ts";
 
@@ -32,11 +14,8 @@ export class FanOut {
   readonly #self: MemberId;
   readonly #out: Outbox;
   readonly #pendingQueries: PendingQueries;
-  readonly #level: number;
 
-  /** `level` is this agent's protocol level. */
-  constructor(self: MemberId, out: Outbox, pendingQueries: PendingQueries, level: number) {
-    this.#level = level;
+  constructor(self: MemberId, out: Outbox, pendingQueries: PendingQueries, _level?: number) {
     this.#self = self;
     this.#out = out;
     this.#pendingQueries = pendingQueries;
@@ -59,12 +38,11 @@ export class FanOut {
       remove(ask, position);
     }
     if (isEmpty(ask)) return;
-    const { groups, cutOff } = groupsOf(view, ask, this.#linked(pendingQuery), avoid, olderIn(view, this.#level));
-    for (const [source, group] of groups) {
+    const sources = this.#linked(pendingQuery).filter((position) => !has(avoid, position));
+    for (const [source, group] of routes(view, ask, sources, avoid)) {
       const scope = { ...asked, lineage, view: view.number, ask: group, avoid };
       this.#pendingQueries.ask(pendingQuery, view.members[source]!.id, scope, nowMs);
     }
-    if (!isEmpty(cutOff)) this.directly(pendingQuery, lineage, { ...asked, ask: cutOff, avoid }, FAN_OUT, nowMs);
   }
 
   /**
@@ -80,11 +58,8 @@ export class FanOut {
   ): Bitset {
     const { view } = pendingQuery;
     const dialled = emptyBitset(view.size);
-    const older = olderIn(view, this.#level);
     for (const range of ranges(listed(asked.ask), maxRanges)) {
-      const current = range.filter((position) => !has(older, position));
-      const candidates = current.length > 0 ? current : range;
-      const first = candidates.find((position) => !has(asked.avoid, position)) ?? candidates[0]!;
+      const first = range.find((position) => !has(asked.avoid, position)) ?? range[0]!;
       insert(dialled, first);
       const scope = { ...asked, lineage, view: view.number, ask: positionsOf(range, view.size) };
       this.#pendingQueries.ask(pendingQuery, view.members[first]!.id, scope, nowMs);
@@ -96,33 +71,4 @@ export class FanOut {
     const positions = [...this.#out.links].map((peer) => view.positionOf(peer));
     return positions.filter((position) => position >= 0).sort((a, b) => a - b);
   }
-}
-
-/**
- * Groups the members in `ask` by the linked member through which they are queried. `cutOff` holds the members that are
- * not older and that no route without an older member reaches.
- */
-function groupsOf(
-  view: AgreedView,
-  ask: Bitset,
-  linked: readonly number[],
-  avoid: Bitset,
-  older: Bitset,
-): { readonly groups: Map<number, Bitset>; readonly cutOff: Bitset } {
-  const around = (members: Bitset, avoided: Bitset) => {
-    const sources = linked.filter((position) => !has(avoided, position));
-    return routes(view, members, sources, avoided);
-  };
-  if (isEmpty(older)) return { groups: around(ask, avoid), cutOff: EMPTY_BITSET };
-  const [current, old, avoidOlder] = [copyOf(ask, view.size), copyOf(ask, view.size), copyOf(avoid, view.size)];
-  removeAll(current, older);
-  removeAll(old, current);
-  insertAll(avoidOlder, older);
-  const groups = around(current, avoidOlder);
-  for (const group of groups.values()) removeAll(current, group);
-  for (const [source, group] of around(old, avoid)) {
-    insertAll(group, groups.get(source) ?? EMPTY_BITSET);
-    groups.set(source, group);
-  }
-  return { groups, cutOff: current };
 }

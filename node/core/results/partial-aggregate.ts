@@ -4,6 +4,7 @@
 
 import { intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type { Interval, Totals } from "../../metrics/results.ts";
+import { assert } from "../assert.ts";
 import type { Part, Bitset } from "../frame.ts";
 import {
   copyOf,
@@ -15,6 +16,7 @@ import {
   isDisjoint,
   isEmpty,
   isWithin,
+  positionsOf,
   removeAll,
 } from "../view/bitset.ts";
 import type { OwnReport } from "./reports.ts";
@@ -40,6 +42,8 @@ export class PartialAggregate implements Part {
   #apart: Part[] | null = null;
   /** The members whose part was replaced by a larger part that lacks them. They count as missing again. */
   readonly #displaced: Bitset;
+  /** The members whose results are in the sums. */
+  readonly #summed: Bitset;
 
   /** `size` is the number of members in the view. */
   constructor(size: number) {
@@ -49,6 +53,7 @@ export class PartialAggregate implements Part {
     this.done = emptyBitset(size);
     this.failed = emptyBitset(size);
     this.#displaced = emptyBitset(size);
+    this.#summed = emptyBitset(size);
   }
 
   /**
@@ -73,7 +78,7 @@ export class PartialAggregate implements Part {
     if (own === null) return;
     insert(this.reported, position);
     if (own.isDone) insert(this.done, position);
-    this.#sum({ ...own, intervals: intervalsOf(own.points) });
+    this.#sum({ ...own, intervals: intervalsOf(own.points), reported: positionsOf([position], this.#size) });
   }
 
   addReady(members: Bitset): void {
@@ -120,7 +125,9 @@ export class PartialAggregate implements Part {
     return true;
   }
 
-  #sum({ totals, intervals, isStale, atMs }: Pick<Part, "totals" | "intervals" | "isStale" | "atMs">): void {
+  #sum({ totals, intervals, isStale, atMs, reported }: Omit<Part, "heard" | "done" | "failed">): void {
+    assert(isDisjoint(reported, this.#summed), "no member's results are added twice");
+    insertAll(this.#summed, reported);
     this.atMs = Math.max(this.atMs, atMs);
     this.totals = mergeTotals(this.totals, totals);
     this.intervals = mergeIntervals(this.intervals, intervals);

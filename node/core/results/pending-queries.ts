@@ -1,5 +1,6 @@
 // Tracks the result queries that this agent has sent, for itself or on behalf of a peer, and the responses so far.
 
+import { assert } from "../assert.ts";
 import type { Query, QueryResponse, Part, Report, Scope } from "../frame.ts";
 import { MEMBERS_KEPT } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
@@ -38,12 +39,9 @@ export class PendingQuery {
   }
 
   hold(report: Report): void {
-    const { run, member, sequence, totals } = report.snapshot;
+    const { run, member, sequence } = report.snapshot;
     const held = this.held.get(member);
-    const known = held?.snapshot;
-    // An older agent's copy of a report lacks the series.
-    const isFuller = sequence === known?.sequence && (known.totals.series?.length ?? 0) < (totals.series?.length ?? 0);
-    if (run !== this.params.run || (sequence <= (known?.sequence ?? 0) && !isFuller)) return;
+    if (run !== this.params.run || sequence <= (held?.snapshot.sequence ?? 0)) return;
     if (held === undefined || report.since <= held.since) return void this.held.set(member, report);
     // This responds to a retry, so it lacks the points that the held report has.
     const points = new Map([...held.snapshot.points, ...report.snapshot.points].map((point) => [point.index, point]));
@@ -136,6 +134,7 @@ export class PendingQueries {
     if (!task.isOpen) return;
     task.isOpen = false;
     const { pendingQuery, to, left } = task;
+    assert(pendingQuery.open > 0, "each request of a query is closed once");
     pendingQuery.open--;
     const position = pendingQuery.view.positionOf(to);
     // A member also counts as failed if its response lacks its own results, which happens when it does not know the

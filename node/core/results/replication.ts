@@ -5,7 +5,6 @@ import type { Frame, Report } from "../frame.ts";
 import { MAX_ACTIVE_RUNS, MAX_HANDOVER_BYTES, MAX_REPLICATED_BYTES_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
-import { levelOf } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { Deps } from "./coordinator.ts";
 import type { Reports } from "./reports.ts";
@@ -213,11 +212,6 @@ export class Replication {
     const { members, neighbours } = this.#membership;
     const linked = [...this.#out.links].filter((peer) => members.get(peer)?.state === "alive");
     const lasting = linked.filter((peer) => neighbours.includes(peer));
-    const peers = lasting.length > 0 ? lasting : linked;
-    // An older agent drops the series of a report, so it holds one only if there are too few other peers.
-    const level = levelOf(members.get(this.#self) ?? { incarnation: 0 });
-    const isOlder = (peer: MemberId): boolean => levelOf(members.get(peer)!) < level;
-    const groups = [peers.filter((peer) => !isOlder(peer)), peers.filter(isOlder)];
-    return groups.flatMap((group) => firstInHashOrder(this.#self, group, REPLICAS)).slice(0, REPLICAS);
+    return firstInHashOrder(this.#self, lasting.length > 0 ? lasting : linked, REPLICAS);
   }
 }

@@ -51,12 +51,10 @@ export class Reports {
     const members = this.#runs.get(snapshot.run) ?? new Map<MemberId, Held>();
     const held = members.get(snapshot.member);
     const known = held?.latest.sequence ?? 0;
-    // The stored copy of the same report lacks its series if it came through an agent of the first release.
-    const isFuller = snapshot.sequence === known && held?.series.all.length === 0 && hasAllSeries(report);
-    if ((snapshot.sequence <= known && !isFuller) || since > known) return false;
+    if (snapshot.sequence <= known || since > known) return false;
     const series = held?.series ?? new SeriesChanges();
     const reported = snapshot.totals.series ?? [];
-    // A report has no series if none changed, or if an agent of the first release forwarded it.
+    // A report has no series if none changed.
     const isDelta = !hasAllSeries(report);
     if (isDelta && series.all.length + reported.length > MAX_HELD_SERIES) return false;
     series.apply(reported, isDelta, snapshot.sequence);

@@ -2,32 +2,20 @@
 
 import type { Plan } from "../../plan/types.ts";
 import type { Decision, RunControl } from "../records.ts";
-import { canRun } from "../view/levels.ts";
 import { hash32 } from "../view/rings.ts";
-import type { AgreedView } from "../view/view.ts";
 
 /** A run keeps its newest decisions. This exceeds `MAX_FACTORS`, and 100 runs with as many fit into one hello. */
 export const MAX_DECISIONS = 256;
 /** More misses of one decision are stored as one that covers the whole circle. Each takes about 30 bytes. */
 export const MAX_MISSES = 4096;
-/** From this protocol level on, an agent sends and forwards receipts. */
-export const RECEIPTS_LEVEL = 3;
 
 type Decisions = RunControl["decisions"];
 
 /** Returns the part of a run's change that has the members acknowledge it. */
-export function toAcknowledge(
-  { onMinority, scenarios }: Plan,
-  decision: Decision,
-  view: AgreedView,
-): Pick<RunControl, "decisions"> {
+export function toAcknowledge({ onMinority, scenarios }: Plan, decision: Decision): Pick<RunControl, "decisions"> {
   // The numbers of VUs' iterations do not depend on the rate.
   const isHarmless = decision.rate !== undefined && !scenarios.some(({ executor }) => "curve" in executor);
-  return isHarmless || onMinority === "hold" || !sendsReceipts(view) ? {} : { decisions: [decision] };
-}
-
-export function sendsReceipts({ members }: AgreedView): boolean {
-  return members.every((member) => canRun(member, { level: RECEIPTS_LEVEL }));
+  return isHarmless || onMinority === "hold" ? {} : { decisions: [decision] };
 }
 
 export function idOf({ decidedAtMs, fromMs, rate }: Decision): number {

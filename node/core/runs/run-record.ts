@@ -3,6 +3,7 @@
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
+import { assert } from "../assert.ts";
 import type { RunState } from "../events.ts";
 import {
   MAX_CLOCK_UNCERTAINTY_MS,
@@ -26,7 +27,18 @@ const CLOSING_GRACE_MS = 2000;
  */
 export function mergeControl(a: RunControl, b: RunControl): RunControl {
   const winner = withDecisions(withPhases(comesBefore(a, b) ? a : b, a, b), a.decisions, b.decisions);
-  return withScaling(stoppedBy(earlierStop(a, b), winner), laterScaling(a.scaling, b.scaling));
+  const merged = withScaling(stoppedBy(earlierStop(a, b), winner), laterScaling(a.scaling, b.scaling));
+  for (const { startAtMs, stopAtMs } of [a, b]) {
+    assert((merged.startAtMs ?? Infinity) <= (startAtMs ?? Infinity), "a merge never postpones the start of a run");
+    assert((merged.stopAtMs ?? Infinity) <= (stopAtMs ?? Infinity), "a merge never postpones or undoes a stop");
+  }
+  return merged;
+}
+
+/** Returns the start time of a run that the caller knows to have one. */
+export function startMsOf({ control: { startAtMs } }: RunRecord): number {
+  assert(startAtMs !== null, "the run has a start time");
+  return startAtMs;
 }
 
 /**
@@ -59,7 +71,6 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
   const textOf = ({ stopReason, abort }: RunControl): string => `${stopReason} ${abort?.cause} ${abort?.reason}`;
-  // An agent that does not know `exception` passes the abort on without it.
   if (textOf(a) === textOf(b)) return b.abort?.exception && !a.abort?.exception ? b : a;
   return textOf(a) < textOf(b) ? a : b;
 }

@@ -1,22 +1,17 @@
 // Builds the summary's list of failures and its counts of failed captures from the failure series.
 
-import { ITERATION_FAILURES, type IterationFailure, OTHER } from "../../metrics/series/series.ts";
+import { type IterationFailure, OTHER } from "../../metrics/series/series.ts";
 import type { Failure, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf } from "./readings.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { addCount, sum } from "./sums.ts";
 
 /** A summary lists this many failures and sums the rest. Each may add a sample to every live update of a run. */
 export const MAX_FAILURES = 100;
 
-/** A failure of these kinds does not make its request count as failed. */
-const NOT_FAILED_REQUESTS = new Set(["check", "missing_capture", "idle_close", ...ITERATION_FAILURES]);
-
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */
-export function failuresOf(merged: Merged, hasCode = false): Failure[] {
-  // Every failure of a script has a cause, even if the request and the cause were folded under different names.
-  const all = [...explainedOf(merged), ...(hasCode ? [] : unexplainedOf(merged))].sort(byFrequency);
+export function failuresOf(merged: Merged, _hasCode = false): Failure[] {
+  const all = byCause(merged).sort(byFrequency);
   const rest = new Map<string, number>();
   for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);
   const sums = [...rest].map(([kind, count]) => ({ name: OTHER, status: 0, kind, reason: OTHER, count }));
@@ -24,7 +19,7 @@ export function failuresOf(merged: Merged, hasCode = false): Failure[] {
 }
 
 /** Returns one failure for each step and cause. A script may use the same step name in several scenarios. */
-function explainedOf({ readings }: Merged): Failure[] {
+function byCause({ readings }: Merged): Failure[] {
   const failures = new Map<string, Failure>();
   for (const series of readings.failures.all) {
     const { count, sample } = series.value;
@@ -38,16 +33,6 @@ function explainedOf({ readings }: Merged): Failure[] {
     if (sample !== "" && (failure.sample === undefined || sample < failure.sample)) failure.sample = sample;
   }
   return [...failures.values()];
-}
-
-/** Returns the failed requests that no series explains. Agents of the first release neither record nor forward series. */
-function unexplainedOf({ readings }: Merged): Failure[] {
-  const failures = readings.failures.by("name");
-  return [...readings.requests.by("name")].flatMap(([name, requests]) => {
-    const causes = (failures.get(name) ?? []).filter((one) => !NOT_FAILED_REQUESTS.has(tagOf(one, "kind")));
-    const count = countOf(requests, "failed") - sum(causes.map(({ value }) => value.count));
-    return count > 0 ? [{ name, status: 0, kind: "unknown", reason: "no cause was reported", count }] : [];
-  });
 }
 
 function byFrequency(a: Failure, b: Failure): number {

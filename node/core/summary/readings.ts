@@ -156,11 +156,7 @@ export class Readings {
   sourceOf(metric: string, tags: Tags): string {
     const internal = INTERNAL_PREFIX + metric;
     if (!BY_SCENARIO_ONLY.includes(metric) || !this.#tables.has(internal)) return metric;
-    if (Object.keys(tags).every((name) => name === "scenario")) return metric;
-    // Agents of release 0.2.0 record iterations by scenario alone, and the tags of a scenario must select theirs too.
-    const total = (name: string): number => (this.read(name) as Counter | null)?.sum ?? 0;
-    const isPartial = metric.startsWith("iteration") && total(`${INTERNAL_PREFIX}iterations`) < total("iterations");
-    return isPartial && this.read(metric, tags) !== null ? metric : internal;
+    return Object.keys(tags).every((name) => name === "scenario") ? metric : internal;
   }
 
   /**

@@ -8,14 +8,12 @@ import { type Counter, INTERNAL_PREFIX, type Series } from "../../metrics/series
 import type { Plan } from "../../plan/types.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import type { Summary, ZoneSummary } from "../summary-type.ts";
-import { levelOf } from "../view/levels.ts";
 import { merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
 import { round, trendOf } from "./metrics.ts";
 import { countOf, type Reading, type Readings, sketchOf, zoneKeyOf } from "./readings.ts";
 import { compareText } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-/** From this protocol level on, an agent reports its results under its zone. */
 export const ZONES_LEVEL = 3;
 
 const COUNTS = ["count", "failed", "unanswered"] as const;
@@ -64,9 +62,7 @@ export function zonesOf(
   const agents = Map.groupBy(taking, ({ zone }) => zone);
   const weights = new Map(zones.map(({ name, weight }) => [name, weight]));
   const names = [...new Set([...agents.keys(), ...weights.keys()])].sort(compareText);
-  // The requests of older agents would be missing from their zones. With weights they have sent none.
-  const isPartial = weights.size === 0 && taking.some((member) => levelOf(member) < ZONES_LEVEL);
-  if (names.length < 2 || isPartial) return {};
+  if (names.length < 2) return {};
   const rowOf = (zone: string): ZoneSummary => {
     const own = agents.get(zone) ?? [];
     const read = (field: string): Reading | null => readings.ofZone(INTERNAL_PREFIX + field, { zone });

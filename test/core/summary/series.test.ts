@@ -259,7 +259,7 @@ describe("failures", () => {
     ]);
   });
 
-  it("of agents of the first release have an unknown cause, and no error is counted twice", () => {
+  it("are not counted twice if a report also lists its errors by position", () => {
     const released = (refused) => ({
       steps: [stepTotals(), stepTotals({ requests: refused + 1, failed: refused })],
       status: [[200, 1]],
@@ -269,7 +269,7 @@ describe("failures", () => {
     const summary = summaryOf([released(5), { ...released(3), series: causes }]);
     assert.deepEqual(
       summary.failures.map(({ name, kind, count }) => `${name} ${kind} ${count}`),
-      ["pay unknown 5", "pay refused 3", "pay check 1"],
+      ["pay refused 3", "pay check 1"],
     );
     assert.deepEqual(
       [summary.requests.failed, summary.errors, summary.status],

@@ -1,13 +1,13 @@
-// Lends blocks of a script's iteration numbers to an agent that runs VUs and has no range of its own.
+// Gives a script's iteration numbers to an agent that runs VUs and has no range of its own. Such an agent requests a
+// *block*, which is a short range that another member cuts from the front of one of its own.
 //
 // The ranges are those of the planned VUs. After scaling far up, an agent may run only VUs that were not planned.
 
 import { keyOf, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
-import type { Membership } from "../membership/membership.ts";
 import type { MemberId } from "../records.ts";
-import { LENDING_LEVEL, type Owners, takesHandovers } from "./owners.ts";
+import type { Owners } from "./owners.ts";
 
 /**
  * Each block is twice as large as the one before, within these bounds. VUs wait for a round trip after each one, and what is
@@ -16,9 +16,8 @@ import { LENDING_LEVEL, type Owners, takesHandovers } from "./owners.ts";
 const MIN_BLOCK = 32;
 const MAX_BLOCK = 2 ** 20;
 
-export class Loans {
+export class Blocks {
   readonly #pools: readonly Pool[];
-  readonly #membership: Membership;
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   /** These pools had a VU waiting at the engine's latest report. */
   #wanted: number[] = [];
@@ -28,65 +27,61 @@ export class Loans {
   /** The members that wait for a block, by the VU from whose range the engine has been told to cut it. */
   readonly #asking = new Map<string, MemberId[]>();
   /** The member that gets each block, by its VU and its end. */
-  readonly #borrowers = new Map<string, MemberId>();
+  readonly #requesters = new Map<string, MemberId>();
 
-  constructor(
-    pools: readonly Pool[],
-    membership: Membership,
-    send: (to: MemberId, message: Omit<Handover, "run">) => void,
-  ) {
+  constructor(pools: readonly Pool[], send: (to: MemberId, message: Omit<Handover, "run">) => void) {
     this.#pools = pools;
-    this.#membership = membership;
     this.#send = send;
   }
 
   /** A VU's own range of numbers never ends in practice, so a short one is a block. */
-  isLoan({ pool, from, to }: Range): boolean {
+  isBlock({ pool, from, to }: Range): boolean {
     return this.#pools[pool]!.kind === "numbers" && to - from <= MAX_BLOCK;
   }
 
-  /** Returns the member to which a block goes, or null if this agent has borrowed it. */
-  borrowerOf(range: Range): MemberId | null {
-    return this.#borrowers.get(`${keyOf(range)} ${range.to}`) ?? null;
+  /** Returns the member to which a block goes, or null if this agent has requested it. */
+  requesterOf(range: Range): MemberId | null {
+    return this.#requesters.get(`${keyOf(range)} ${range.to}`) ?? null;
   }
 
   report({ isLimited, released }: RangeReport): void {
     this.#wanted = [...isLimited.keys()].filter((pool) => isLimited[pool] && this.#pools[pool]!.kind === "numbers");
-    for (const range of released.filter((one) => this.isLoan(one))) {
-      const borrower = this.#asking.get(keyOf(range))?.shift();
-      if (borrower !== undefined) this.#borrowers.set(`${keyOf(range)} ${range.to}`, borrower);
+    for (const range of released.filter((one) => this.isBlock(one))) {
+      const requester = this.#asking.get(keyOf(range))?.shift();
+      if (requester !== undefined) this.#requesters.set(`${keyOf(range)} ${range.to}`, requester);
     }
   }
 
   /** Notes the ranges of a transfer. After a block, the next one may be asked for as soon as VUs wait again. */
   received(ranges: readonly Range[]): void {
-    if (!ranges.some((range) => this.isLoan(range))) return;
+    if (!ranges.some((range) => this.isBlock(range))) return;
     this.#block = Math.min(MAX_BLOCK, 2 * this.#block);
     this.#requestedAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Asks for a block of each pool that VUs wait for. The owners of the planned VUs are asked in turn. */
-  borrow(own: readonly Range[], owners: Owners, nowMs: number): void {
+  request(own: readonly Range[], owners: Owners, nowMs: number): void {
     if (!owners.staysHere || nowMs < this.#requestedAtMs + HANDOVER.retryMs) return;
     for (const pool of this.#wanted.filter((wanted) => !own.some((range) => range.pool === wanted))) {
       const sequence = this.#requests++;
-      const { takers } = owners;
-      const lender = owners.destinationOf(sequence % this.#pools[pool]!.vus) ?? takers[sequence % takers.length];
-      if (lender === undefined || !takesHandovers(this.#membership, lender, LENDING_LEVEL)) continue;
+      const { recipients } = owners;
+      const member =
+        owners.destinationOf(sequence % this.#pools[pool]!.vus) ?? recipients[sequence % recipients.length];
+      if (member === undefined) continue;
       this.#requestedAtMs = nowMs;
       const ranges = [{ pool, vu: 0, from: 0, to: this.#block }];
-      this.#send(lender, { kind: "request", sequence, view: 0, untilMs: 0, ranges });
+      this.#send(member, { kind: "request", sequence, view: 0, untilMs: 0, ranges });
     }
   }
 
   /** Returns what the engine should cut from its ranges for a request. The range that is furthest behind fills its gap. */
-  lend(borrower: MemberId, wanted: readonly Range[], held: readonly Range[]): Range[] {
+  cutFor(requester: MemberId, wanted: readonly Range[], held: readonly Range[]): Range[] {
     return wanted.slice(0, 1).flatMap((block) => {
-      const own = held.filter((range) => range.pool === block.pool && !this.isLoan(range));
-      if (!this.isLoan(block) || own.length === 0) return [];
+      const own = held.filter((range) => range.pool === block.pool && !this.isBlock(range));
+      if (!this.isBlock(block) || own.length === 0) return [];
       const { vu } = own.reduce((a, b) => (b.from < a.from ? b : a));
       const key = keyOf({ ...block, vu });
-      this.#asking.set(key, [...(this.#asking.get(key) ?? []), borrower]);
+      this.#asking.set(key, [...(this.#asking.get(key) ?? []), requester]);
       return [{ ...block, vu }];
     });
   }
