@@ -30,7 +30,6 @@ import {
 } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
-import { REQUESTS_PER_CORE } from "./requests-per-core.ts";
 
 const [ENVIRONMENT, ...ARTILLERY_INPUTS] = ARTILLERY_OPTIONS;
 const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;
@@ -321,7 +320,7 @@ export const COMMAND_SPECS = {
         default: null,
         min: 1,
         value: "R",
-        help: `requests per second of one load thread on your machines (default: ${REQUESTS_PER_CORE.plan}, or ${REQUESTS_PER_CORE.script} for a script)`,
+        help: "requests per second of one load thread or process on your machines (default: assumed for each tool)",
       },
       {
         name: "target-addresses",

@@ -2,13 +2,25 @@
 
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../engine/limits.ts";
 import { MAX_SERIES } from "../../metrics/catalogue/cardinality.ts";
+import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
+
+/** A workload is all that the estimate knows about a test. */
+export interface Workload {
+  readonly demand: Demand;
+  readonly cost: Cost;
+  /** This is the number of request steps in the plan. */
+  readonly steps: number;
+  /** The test allows this many workers on an agent. Null leaves the number to the agent. */
+  readonly maxWorkers: number | null;
+}
 
 export interface Machines {
   readonly nodeCores: number;
   /** This is the number of available nodes. Null means as many as the plan needs. */
   readonly nodes: number | null;
-  readonly requestsPerCore: number;
+  /** Null means the speed that is assumed for the tool. */
+  readonly requestsPerCore: number | null;
   /** The target has this many distinct pairs of address and port. */
   readonly targetAddresses: number;
   /** This is the size of one request plus its response, including headers. */
@@ -27,7 +39,7 @@ export interface Limit {
   readonly limit: number;
   /** The utilisation is `need / limit`. */
   readonly used: number;
-  /** The origin says whether the figures are measured, configured, computed or simulated. */
+  /** The origin says whether the figures are assumed, set, computed or simulated. */
   readonly origin: string;
 }
 
@@ -68,15 +80,8 @@ const SNAT_REST_S = 120;
 const FILES = 1_048_576;
 /** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
-/**
- * These resident memory sizes were measured with 1 to 8 load threads. An iteration in flight takes about 10 kB with its
- * connection.
- */
+/** An agent has this much resident memory without its workers. It was measured with 1 to 8 load threads. */
 const AGENT_MIB = 130;
-const WORKER_MIB = 17;
-const ITERATION_KIB = 10;
-/** A script with 550 requests needs this much more than a plan, for its sandbox process and its compilation. */
-const SCRIPT_MIB = 280;
 /**
  * A request step takes this much in the agent and in each load thread. Both were measured with 5,000 checked steps,
  * and the thread's 13 kB is rounded up, because sketches grow with the spread of the response times.
@@ -93,14 +98,14 @@ const PUSH_EVERY_S = 5;
 /** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;
 
-/** `steps` is the number of request steps in the plan. */
-export function capacityFor(demand: Demand, machines: Machines, steps = 1, isScript = false): Capacity {
-  const workers = Math.max(1, machines.nodeCores - RESERVED_CORES);
-  const agents = machines.nodes ?? minAgentsFor(demand, machines, workers);
-  const limits = limitsOf(demand, machines, workers, agents).sort((a, b) => b.used - a.used);
+export function capacityFor(workload: Workload, machines: Machines): Capacity {
+  const { demand, cost, steps, maxWorkers } = workload;
+  const workers = Math.min(Math.max(1, machines.nodeCores - RESERVED_CORES), maxWorkers ?? Infinity);
+  const agents = machines.nodes ?? minAgentsFor(workload, machines, workers);
+  const limits = limitsOf(workload, machines, workers, agents).sort((a, b) => b.used - a.used);
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
-  const iterationsKiB = (ITERATION_KIB * demand.iterationsInFlight) / agents;
-  const memoryMiB = AGENT_MIB + (isScript ? SCRIPT_MIB : 0) + WORKER_MIB * workers + (stepsKiB + iterationsKiB) / 1024;
+  const iterationsKiB = (cost.vuKiB * demand.iterationsInFlight) / agents;
+  const memoryMiB = AGENT_MIB + cost.runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
   const namedSeries = Math.min(MAX_SERIES, Math.max(SERIES, STEP_SERIES * steps));
   const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : namedSeries;
   const samplesPerSecond = (seriesPerAgent * agents) / PUSH_EVERY_S;
@@ -120,8 +125,8 @@ export function capacityFor(demand: Demand, machines: Machines, steps = 1, isScr
 }
 
 /** Returns the smallest number of agents that keeps every limit within the headroom. */
-function minAgentsFor(demand: Demand, machines: Machines, workers: number): number {
-  const alone = limitsOf(demand, machines, workers, 1).filter(({ name }) => name !== MEMBERS);
+function minAgentsFor(workload: Workload, machines: Machines, workers: number): number {
+  const alone = limitsOf(workload, machines, workers, 1).filter(({ name }) => name !== MEMBERS);
   // Every need except the agent's own file descriptors is divided evenly among the agents.
   const needed = alone.map(({ used }) => Math.ceil(used / HEADROOM - 1e-9));
   return Math.max(MIN_AGENTS, ...needed);
@@ -138,7 +143,7 @@ export function snatPortsOf({ connections, closedPerSecond }: Demand, machines: 
   return (connections + closedPerSecond * SNAT_REST_S) / agents / machines.targetAddresses;
 }
 
-function limitsOf(demand: Demand, machines: Machines, workers: number, agents: number): Limit[] {
+function limitsOf({ demand, cost }: Workload, machines: Machines, workers: number, agents: number): Limit[] {
   const { requestsPerCore, targetAddresses, nodeGbps, ports, conntrack, snatPorts } = machines;
   const share = (whole: number): number => whole / agents;
   const connections = share(demand.connections);
@@ -154,14 +159,14 @@ function limitsOf(demand: Demand, machines: Machines, workers: number, agents: n
     limit(
       "requests per second of the load threads",
       share(demand.requestsPerSecond),
-      workers * requestsPerCore,
-      "measured: --requests-per-core",
+      workers * (requestsPerCore ?? cost.requestsPerCore),
+      `${requestsPerCore === null ? "assumed" : "set"}: --requests-per-core`,
     ),
     limit(
       "iterations in flight of the load threads",
       share(demand.iterationsInFlight),
-      workers * MAX_IN_FLIGHT_PER_WORKER,
-      "set: node/engine/limits.ts",
+      workers * (cost.processes?.maxVus ?? MAX_IN_FLIGHT_PER_WORKER),
+      cost.processes === undefined ? "set: node/engine/limits.ts" : "assumed: docs/sizing.md",
     ),
     limit(
       "local ports per target address",

@@ -3,6 +3,7 @@
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
+import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
 
 /** Each figure is a separate maximum, because a resource may run out at another time than the peak request rate. */
@@ -32,11 +33,11 @@ const NONE: Demand = {
 const JUST_BEFORE_MS = 1e-3;
 
 /** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
-export function peakDemand(plan: Plan, latencyMs: number, given: Given = {}): Demand {
+export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"], given: Given = {}): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
   const iterations = plan.scenarios.map((scenario) => iterationOf(scenario, latencyMs, given));
   const demands = moments.map((atMs) =>
-    iterations.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
+    iterations.map((one) => demandAt(one, atMs, latencyMs, usualPool)).reduce(sum, { ...NONE, atMs }),
   );
   return demands.reduce(maxOf, NONE);
 }
@@ -87,16 +88,22 @@ function iterationOf(scenario: Scenario, latencyMs: number, given: Given): Itera
   return { scenario, requests: average.requests, iterationMs: Math.max(durationMsOf(average, latencyMs), 1) };
 }
 
-function demandAt({ scenario, requests, iterationMs }: Iteration, atMs: number, latencyMs: number): Demand {
+function demandAt(
+  { scenario, requests, iterationMs }: Iteration,
+  atMs: number,
+  latencyMs: number,
+  usualPool: Cost["pool"],
+): Demand {
   const { executor, startTimeMs, pacingMs = 0, http } = scenario;
+  const pool = http?.pool ?? usualPool;
   const iterationsPerSecond = iterationRate(executor, atMs - startTimeMs, Math.max(iterationMs, pacingMs));
   const requestsPerSecond = iterationsPerSecond * requests;
   // By Little's law, concurrency equals the arrival rate times the duration.
   const iterationsInFlight = (iterationsPerSecond * iterationMs) / 1000;
   // A connection that belongs to a VU or an iteration stays open during the pauses.
-  const owned = (http?.pool ?? "shared") === "shared" ? 0 : iterationsInFlight;
+  const owned = pool === "shared" ? 0 : iterationsInFlight;
   const connections = Math.max(owned, (requestsPerSecond * latencyMs) / 1000);
-  const closedAtEnd = http?.pool === "per-iteration" && http.close !== "rst" ? iterationsPerSecond : 0;
+  const closedAtEnd = pool === "per-iteration" && http?.close !== "rst" ? iterationsPerSecond : 0;
   const closedPerSecond = http?.close === "close" ? requestsPerSecond : closedAtEnd;
   return { iterationsPerSecond, iterationsInFlight, requestsPerSecond, connections, closedPerSecond, atMs };
 }

@@ -21,7 +21,7 @@ const ONE_REQUEST: Average = { requests: 1, roundTrips: 1, thinkMs: 0 };
 /** A plan's `count: { min, max }` is parsed to this expression. */
 const RANDOM_COUNT = /^randomInt\((\d+), ?(\d+)\)$/;
 
-/** A script's scenario has no steps. */
+/** A scenario that runs the user's code has no steps. */
 export function averageOf({ flow }: Scenario, latencyMs: number, given: Given): Average {
   const own = flow.length === 0 ? ONE_REQUEST : ofFlow(flow, latencyMs);
   const requests = given.requests ?? own.requests;
@@ -83,14 +83,13 @@ function weighted(parts: readonly Part[]): Average {
 }
 
 /** Returns a sentence for everything about the iterations that the plan does not show. */
-export function assumptionsOf(plan: Plan, { requests = null, thinkMs = null }: Given): string[] {
+export function iterationAssumptionsOf(plan: Plan, { requests = null, thinkMs = null }: Given): string[] {
   const remedy = "loadswarm debug shows an iteration, and --requests-per-iteration sets the number";
-  if (plan.runsInSandbox) {
+  if (plan.scenarios.some(({ flow }) => flow.length === 0)) {
     return [
-      "a script's options give its iterations and VUs, but only running it shows what an iteration does",
+      "the test gives its iterations or VUs, but only running its code shows what an iteration does",
       ...(requests === null ? [`an iteration is taken to send one request; ${remedy}`] : []),
       ...(thinkMs === null ? ["an iteration is taken not to sleep; --think-time sets its pauses"] : []),
-      "CPU time and memory are those of a simple recorded script; measure --requests-per-core with this script",
     ];
   }
   const steps = requests === null ? plan.scenarios.flatMap(({ flow }) => stepsIn(flow)) : [];

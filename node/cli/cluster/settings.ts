@@ -6,14 +6,12 @@ import { ownVersion } from "../../agent/version.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
-import { requestsOf } from "../../plan/requests.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
-import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
 import { capacityFor } from "../capacity/capacity.ts";
-import { peakDemand } from "../capacity/demand.ts";
-import { assumptionsOf } from "../capacity/iteration.ts";
+import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
+import { toolOf } from "../tools.ts";
 import { checkImage, checkObjectName } from "./names.ts";
 import { givenSite, type Site } from "./sites.ts";
 
@@ -108,33 +106,28 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   const { plan } = await loadSource(file, {}, io);
   const usual = (name: string) =>
     COMMAND_SPECS["plan-capacity"].options.find((each) => each.name === name)!.default as number;
-  const unknown = { requests: null, thinkMs: null };
-  const isScript = plan.runsInSandbox;
+  const { cost } = toolOf(plan);
   const cores = settings.millicores / 1000;
   const machines = {
     // The estimate leaves one core of a node to the system.
     nodeCores: Math.ceil(cores) + 1,
     nodes: null,
-    requestsPerCore: (REQUESTS_PER_CORE[isScript ? "script" : "plan"] * cores) / Math.ceil(cores),
+    requestsPerCore: (cost.requestsPerCore * cores) / Math.ceil(cores),
     targetAddresses: usual("target-addresses"),
     exchangeBytes: usual("exchange-bytes"),
     nodeGbps: usual("node-gbps"),
     ports: usual("ports"),
     conntrack: usual("conntrack"),
   };
-  const steps = Math.max(requestsOf(plan).length, plan.scenarios.length);
-  const { agents, fits, perAgent } = capacityFor(
-    peakDemand(plan, usual("latency"), unknown),
-    machines,
-    steps,
-    isScript,
-  );
+  const { agents, fits, perAgent } = capacityFor(workloadOf(plan, cost, usual("latency")), machines);
+  const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
-    const hint = `See which limit it reaches: loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
+    const hint = `See which limit it reaches: ${estimate}`;
     throw new LoadswarmError("USAGE", `${file} fits no swarm of agents with --cpu ${cores}`, hint);
   }
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
-  for (const assumption of assumptionsOf(plan, unknown)) io.stderr.write(`  note: ${printable(assumption)}\n`);
+  const remedy = `up does not take these flags; add them to "${estimate}", and give its result with --agents and --memory`;
+  for (const note of [...assumptionsOf(plan, cost), remedy]) io.stderr.write(`  note: ${printable(note)}\n`);
   const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
   return { replicas: agents, memoryMiB, ...(plan.program === "python" && { hasLocust: true }) };
 }

@@ -2,15 +2,13 @@
 
 import { EXIT } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
-import { requestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
-import { REQUESTS_PER_CORE } from "../args/requests-per-core.ts";
-import { type Capacity, capacityFor, type Limit, snatPortsOf } from "../capacity/capacity.ts";
-import { type Demand, peakDemand } from "../capacity/demand.ts";
-import { assumptionsOf } from "../capacity/iteration.ts";
+import { type Capacity, capacityFor, type Limit, snatPortsOf, type Workload } from "../capacity/capacity.ts";
+import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
+import { toolOf } from "../tools.ts";
 
 /** This is the smallest default of a cloud's NAT. A plan that needs no more gets no note. */
 const MIN_SNAT_PORTS = 64;
@@ -21,14 +19,19 @@ const PRIVATE =
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];
   const { plan } = await loadSource(file, values, io);
-  const { "requests-per-iteration": requests, "think-time": thinkMs } = values;
-  const demand = peakDemand(plan, values.latency, { requests, thinkMs });
-  const assumptions = [...assumptionsOf(plan, { requests, thinkMs })];
-  const isScript = plan.runsInSandbox;
+  const { cost } = toolOf(plan);
+  const given = {
+    requests: values["requests-per-iteration"],
+    thinkMs: values["think-time"],
+    requestsPerCore: values["requests-per-core"],
+  };
+  const workload = workloadOf(plan, cost, values.latency, given);
+  const { demand } = workload;
+  const assumptions = assumptionsOf(plan, cost, given);
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,
-    requestsPerCore: values["requests-per-core"] ?? REQUESTS_PER_CORE[isScript ? "script" : "plan"],
+    requestsPerCore: given.requestsPerCore,
     targetAddresses: values["target-addresses"],
     exchangeBytes: values["exchange-bytes"],
     nodeGbps: values["node-gbps"],
@@ -36,7 +39,7 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     conntrack: values.conntrack,
     snatPorts: values["snat-ports"],
   };
-  const capacity = capacityFor(demand, machines, Math.max(requestsOf(plan).length, plan.scenarios.length), isScript);
+  const capacity = capacityFor(workload, machines);
   const snatPorts = Math.ceil(snatPortsOf(demand, machines, capacity.agents));
   if (machines.snatPorts === null && snatPorts > MIN_SNAT_PORTS && plan.targets.some((each) => !PRIVATE.test(each))) {
     assumptions.push(
@@ -46,7 +49,7 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
   io.stdout.write(
     values.json
       ? `${JSON.stringify({ demand, ...capacity, assumptions })}\n`
-      : text(file, demand, capacity, values["node-cores"]),
+      : text(file, workload, capacity, values["node-cores"]),
   );
   if (!values.json) for (const assumption of assumptions) io.stdout.write(`  note: ${assumption}\n`);
   return capacity.fits ? EXIT.pass : EXIT.rateNotMet;
@@ -54,11 +57,13 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
 
 function text(
   file: string,
-  demand: Demand,
+  { demand, cost }: Workload,
   { agents, workers, fits, perAgent, metrics, limits }: Capacity,
   cores: number,
 ): string {
   const first = limits[0]!;
+  const [one, many] = cost.processes === undefined ? ["load thread", "load threads"] : ["process", "processes"];
+  const workerNoun = workers === 1 ? one : many;
   const outcome = fits
     ? `first limit reached: ${first.name}, at ${number(1 / first.used)} times this rate`
     : `does not fit: ${limits
@@ -73,7 +78,7 @@ function text(
   );
   return `${[
     `${printable(file)}, at peak: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
-    `  ${number(agents)} agents of ${workers} load threads, on nodes of ${cores} cores`,
+    `  ${number(agents)} agents of ${workers} ${workerNoun}, on nodes of ${cores} cores`,
     `  each  ${number(perAgent.requestsPerSecond)} requests/s, ${number(perAgent.connections)} connections, ${number(perAgent.megabitsPerSecond)} Mbit/s; memory limit ${number(perAgent.memoryMiB)} MiB`,
     `  remote write  ${number(metrics.samplesPerSecond)} samples/s, ${bytes(metrics.bytesPerSecond)}/s (${metrics.seriesPerAgent} series per agent)`,
     "",

@@ -12,7 +12,7 @@ export const locust: Tool = {
   traits: { hasCode: true, program: "python" },
   cost: {
     requestsPerCore: 1100,
-    benchmark: "a locustfile with FastHttpUser, which is faster than HttpUser",
+    benchmark: "a locustfile with FastHttpUser (HttpUser is slower)",
     runMiB: 0,
     workerMiB: 65,
     vuKiB: 35,

@@ -1,16 +1,19 @@
 // Tests the capacity planner: a plan's peak demand, the number of agents needed, and the first limit reached.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { capacityFor, type Machines } from "../../../node/cli/capacity/capacity.ts";
 import { type Demand, peakDemand } from "../../../node/cli/capacity/demand.ts";
+import { assumptionsOf, workloadOf } from "../../../node/cli/capacity/workload.ts";
 import { cli } from "../../../node/cli/cli.ts";
+import { toolOf } from "../../../node/cli/tools.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import type { Plan } from "../../../node/plan/types.ts";
-import { FakeIo } from "../fake-io.ts";
+import "../../../node/tools/table.ts";
+import { FakeIo, runCli } from "../fake-io.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-capacity-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -141,7 +144,7 @@ describe("peak demand is computed", () => {
   ];
   for (const [name, scenarios, expected] of cases) {
     it(name, () => {
-      const demand = peakDemand(planOf(scenarios), 100);
+      const demand = peakDemand(planOf(scenarios), 100, "shared");
       for (const [key, value] of Object.entries(expected)) {
         const actual = demand[key as keyof Demand];
         assert.ok(Math.abs(actual - value) < 0.01, `${key} is ${actual}, not ${value}`);
@@ -160,13 +163,89 @@ it("plan-capacity says what it assumes about a script, and takes the real figure
   };
   assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
   const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
-  assert.match(told, /at peak: 20 requests.*those of a simple recorded script/s);
+  assert.match(told, /at peak: 20 requests.*benchmark of a simple recorded script/s);
   assert.match(told, /memory limit 1,024 MiB.*load threads +6\.7 +180,000/s);
   assert.match(await estimate("--requests-per-core", "100"), /load threads +33 +1,500/);
   assert.doesNotMatch(told, /is taken to/);
 });
 
+describe("each tool has its own cost", () => {
+  const locust = (settings) => {
+    const { plan } = parsePlan(JSON.stringify({ name: "p", locust: { file: "a.py", spawnRate: 1000, ...settings } }));
+    return [plan, toolOf(plan).cost];
+  };
+  const machines = {
+    nodeCores: 5,
+    nodes: null,
+    requestsPerCore: null,
+    targetAddresses: 1,
+    exchangeBytes: 1000,
+    nodeGbps: 10,
+    ports: 64_512,
+    conntrack: 262_144,
+  };
+  const sized = (settings, given = {}) => capacityFor(workloadOf(...locust(settings), 100, given), machines);
+
+  it("an Artillery file is slower with a processor than as a plan, and closes a connection for each user", async () => {
+    writeFileSync(join(folder, "processor.cjs"), "exports.mark = (context, events, done) => done();");
+    const estimate = async (more, flow) => {
+      const file = join(folder, "artillery.json");
+      const config = { target: "http://127.0.0.1:1", phases: [{ duration: 10, arrivalRate: 5000 }], ...more };
+      writeFileSync(file, JSON.stringify({ config, scenarios: [{ flow: [...flow, { get: { url: "/" } }] }] }));
+      const { out, err } = await runCli([
+        "plan-capacity",
+        file,
+        "--node-cores",
+        "2",
+        "--target-addresses",
+        "9",
+        "--json",
+      ]);
+      const { agents, demand, limits } = JSON.parse(out || assert.fail(err));
+      return [agents, demand.closedPerSecond, limits.find(({ name }) => name.startsWith("requests")).limit];
+    };
+    assert.deepEqual(await estimate({ processor: "./processor.cjs" }, [{ function: "mark" }]), [8, 5000, 900]);
+    assert.deepEqual(await estimate({}, []), [4, 5000, 15_000]);
+  });
+
+  it("Locust's own setting limits the processes of an agent", () => {
+    const sizes = [undefined, -1, 2, 9].map((processes) => sized({ users: 2000, processes }));
+    assert.deepEqual(
+      sizes.map(({ agents, workers }) => `${agents} x ${workers}`),
+      ["7 x 4", "7 x 4", "13 x 2", "7 x 4"],
+    );
+  });
+
+  it("a waiting Locust user keeps its connection and its memory", () => {
+    const { agents, perAgent } = sized({ users: 60_000 }, { thinkMs: 60_000 });
+    assert.deepEqual([agents, Math.round(perAgent.connections), perAgent.memoryMiB], [3, 20_000, 1536]);
+  });
+
+  it("a note says that the users of a live shape are not counted", () => {
+    const hasNote = (settings) => assumptionsOf(...locust(settings)).some((note) => note.includes("none are counted"));
+    assert.deepEqual([hasNote({ shape: "live" }), hasNote({ users: 5 })], [true, false]);
+  });
+
+  it("the manual gives the figures of the rows, and each speed is well below its benchmark", () => {
+    const read = (name) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
+    const numbersIn = (cells) => cells.split("|").map((cell) => Number.parseInt(cell.replaceAll(",", "")));
+    const anchorOf = (section) => section.split("\n")[0].toLowerCase().replace("'", "").replaceAll(" ", "-");
+    const benchmarks = read("benchmarks.md").split("\n### ");
+    const rows = [...read("sizing.md").matchAll(/^\| \[.*\(benchmarks\.md#(.*)\) \|(.*)/gm)];
+    for (const [i, kind] of ["flow", "k6", "artillery", "locust"].entries()) {
+      const [, anchor, cells] = rows[i];
+      const { requestsPerCore, runMiB, workerMiB, vuKiB } = toolOf({ kind }).cost;
+      assert.deepEqual(numbersIn(cells).slice(0, 4), [requestsPerCore, runMiB, workerMiB, vuKiB]);
+      const section = benchmarks.find((each) => anchorOf(each) === anchor);
+      const afterStartUp = numbersIn(/^\| loadswarm \|(.*)/m.exec(section)[1])[3];
+      assert.ok(requestsPerCore < afterStartUp / 2, `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`);
+    }
+  });
+});
+
 describe("capacity", () => {
+  const { cost } = toolOf({ kind: "flow" });
+  const sized = (demand, machines, steps = 1) => capacityFor({ demand, cost, steps, maxWorkers: null }, machines);
   const machines: Machines = {
     nodeCores: 16,
     nodes: null,
@@ -187,7 +266,7 @@ describe("capacity", () => {
   };
 
   it("six million requests per second on 200 nodes use a fifth of the load threads' capacity", () => {
-    const { agents, workers, perAgent, fits, limits } = capacityFor(demand, { ...machines, nodes: 200 });
+    const { agents, workers, perAgent, fits, limits } = sized(demand, { ...machines, nodes: 200 });
     assert.deepEqual(
       [agents, workers, perAgent.requestsPerSecond, perAgent.connections, fits],
       [200, 15, 30_000, 600, true],
@@ -196,14 +275,14 @@ describe("capacity", () => {
   });
 
   it("the estimate is the smallest number of agents that leaves headroom on every limit", () => {
-    const { agents, limits } = capacityFor(demand, machines);
-    const worst = (nodes: number) => capacityFor(demand, { ...machines, nodes }).limits[0]!.used;
+    const { agents, limits } = sized(demand, machines);
+    const worst = (nodes: number) => sized(demand, { ...machines, nodes }).limits[0]!.used;
     assert.ok(limits.every(({ used }) => used <= 0.7));
     assert.ok(worst(agents - 1) > 0.7);
   });
 
   it("the estimate is never below three agents", () => {
-    assert.equal(capacityFor({ ...demand, requestsPerSecond: 1, connections: 1 }, machines).agents, 3);
+    assert.equal(sized({ ...demand, requestsPerSecond: 1, connections: 1 }, machines).agents, 3);
   });
 
   const breaking: readonly [string, Partial<Demand>, Partial<Machines>, RegExp][] = [
@@ -220,7 +299,7 @@ describe("capacity", () => {
   ];
   for (const [name, more, less, first] of breaking) {
     it(`${name} is reached first, and the plan does not fit`, () => {
-      const capacity = capacityFor({ ...demand, ...more }, { ...machines, nodes: 200, ...less });
+      const capacity = sized({ ...demand, ...more }, { ...machines, nodes: 200, ...less });
       assert.match(capacity.limits[0]!.name, first);
       assert.equal(capacity.fits, false);
     });
@@ -228,19 +307,19 @@ describe("capacity", () => {
 
   it("thinking iterations count towards memory", () => {
     const memoryMiB = (iterationsInFlight: number) =>
-      capacityFor({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
+      sized({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
     assert.ok(memoryMiB(2e7) - memoryMiB(0) >= 1000);
   });
 
   it("the steps of a large plan count towards memory and series", () => {
-    const [small, large] = [1, 5000].map((steps) => capacityFor(demand, { ...machines, nodes: 200 }, steps));
+    const [small, large] = [1, 5000].map((steps) => sized(demand, { ...machines, nodes: 200 }, steps));
     assert.deepEqual([small.perAgent.memoryMiB, large.perAgent.memoryMiB], [640, 2944]);
     assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [250, 1000]);
   });
 
   it("a swarm of a thousand agents pushes fewer series per agent", () => {
-    assert.equal(capacityFor(demand, { ...machines, nodes: 200 }).metrics.samplesPerSecond, 10_000);
-    assert.equal(capacityFor(demand, { ...machines, nodes: 1000 }).metrics.seriesPerAgent, 100);
+    assert.equal(sized(demand, { ...machines, nodes: 200 }).metrics.samplesPerSecond, 10_000);
+    assert.equal(sized(demand, { ...machines, nodes: 1000 }).metrics.seriesPerAgent, 100);
   });
 });
 
@@ -272,6 +351,14 @@ describe("loadswarm plan-capacity", () => {
     const { out } = await run(1000, "--json");
     const { demand, agents, limits } = JSON.parse(out);
     assert.deepEqual([demand.requestsPerSecond, agents, limits.length], [1000, 3, 7]);
+  });
+
+  it("never calls a speed measured, whether it is assumed or given", async () => {
+    const [assumed, given] = [await run(1000), await run(1000, "--requests-per-core", "500")];
+    assert.match(assumed.out, /assumed: --requests-per-core.*note: a core is assumed to send 15,000 requests/s);
+    assert.match(given.out, /set: --requests-per-core/);
+    assert.doesNotMatch(given.out, /assumed to send/);
+    assert.doesNotMatch(assumed.out + given.out, /measured/);
   });
 
   it("rejects nodes with zero cores", async () => {
