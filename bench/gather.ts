@@ -1,6 +1,7 @@
 // Measures in simulated time how long a large swarm takes to produce a summary. The production code gathers results
 // over links with 1 to 7 ms of latency.
 
+import { Slowdown } from "../node/core/agreement/lease/slowdown.ts";
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
 import type { MemberRecord, RunRecord } from "../node/core/records.ts";
@@ -69,6 +70,7 @@ class Swarm {
       view: this.#view,
       chain: new Chain(this.#view),
       isExcluded: () => false,
+      slowdown: new Slowdown(),
     };
     ids.forEach((id, position) => {
       const neighbours = this.#view.neighboursOf(position).map((one) => ids[one]!);

@@ -1,5 +1,6 @@
 // Measures what an agent sends to its replicas, and how far they fall behind, by encoding reports in simulated time.
 
+import { Slowdown } from "../node/core/agreement/lease/slowdown.ts";
 import type { Frame } from "../node/core/frame.ts";
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
@@ -69,7 +70,13 @@ export function measureReplication(names: number, encode: (frame: Frame) => Uint
     fromWindow: 0,
     members: ids.map((id) => ({ id, incarnation: 1, weight: 1, fromWindow: 0 })),
   });
-  const agreement = { lineage: { id: "l", bornMs: 0 }, view, chain: new Chain(view), isExcluded: () => false };
+  const agreement = {
+    lineage: { id: "l", bornMs: 0 },
+    view,
+    chain: new Chain(view),
+    isExcluded: () => false,
+    slowdown: new Slowdown(),
+  };
   const results = new Results(
     "a",
     { agreement, members, neighbours: ids.slice(1) },

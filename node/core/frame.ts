@@ -103,10 +103,10 @@ export interface Chain {
   readonly commits: readonly Commit[];
 }
 
-/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/lease/pace.ts). */
+/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/lease/slowdown.ts). */
 export interface HeartbeatTerms {
   /** The senders are short of CPU themselves, and ask all members to stretch their timeouts by this factor. */
-  readonly pace?: number;
+  readonly slowdown?: number;
   /** A quorum of such heartbeats gives a lease that no link failure shortens. */
   readonly grantsLongLease?: true;
 }

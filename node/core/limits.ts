@@ -138,8 +138,8 @@ export const LATE_MEMBER = { minMs: 200, factor: 2, lastsMs: 3000 } as const;
 /** The silence timeout grows by this multiple of the delay of the agent's own turns. */
 export const LAG_FACTOR = 3;
 
-/** These values decide when an agent is short of CPU, and how far the swarm then slows down (agreement/lease/pace.ts). */
-export const SHORTAGE = {
+/** These values decide when an agent is short of CPU, and how far the swarm then slows down (agreement/lease/slowdown.ts). */
+export const SLOWDOWN = {
   /** A turn that is less late than this does not count. With a smaller value, garbage collections would. */
   lateMs: 100,
   /** The agent is short of CPU when its delays add up to this. With less, a busy moment would slow down a takeover. */
@@ -160,7 +160,7 @@ export const SHORTAGE = {
   holdWindows: 3,
   minHoldWindows: 10,
   /** Pulls, dials, gathers and the wait for a majority slow down by at most this factor, because users wait for them. */
-  maxWaitFactor: 4,
+  maxCappedFactor: 4,
 } as const;
 
 /**

@@ -4,6 +4,7 @@
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
 import { Lateness } from "./agreement/failure-detector/lateness.ts";
+import type { TimeoutScale } from "./agreement/lease/slowdown.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
@@ -13,14 +14,14 @@ import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
 import type { Frame } from "./frame.ts";
-import { Gossip } from "./gossip/gossip.ts";
+import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
 import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
-import { Outbox } from "./outbox.ts";
+import { type Heard, Outbox } from "./outbox.ts";
 import { Phases } from "./phases/phases.ts";
 import type { LineageId, LogLine, MemberId, RunId } from "./records.ts";
 import { Results } from "./results/results.ts";
@@ -126,7 +127,7 @@ export class SwarmMachine {
     if (this.#membership.agreement.view.size > 1 || this.#out.links.size > 0)
       this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
-    if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
+    if (this.#dispatch(input, localMs) === "needsWork") this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
     return this.#olderPeers.outgoing(this.#out.take());
   }
@@ -162,9 +163,12 @@ export class SwarmMachine {
     return levelOf(this.#membership.agreement.view.memberOf(member) ?? { incarnation: 0 });
   }
 
-  /** Returns the factor by which timeouts are stretched, which is 1 while no agent is short of CPU. */
+  slowdown(): TimeoutScale {
+    return this.#membership.agreement.slowdown;
+  }
+
   pace(): number {
-    return this.#membership.agreement.pace.factor;
+    return this.slowdown().factor;
   }
 
   /** Returns false while this agent misses the heartbeats of a quorum of its view. */
@@ -185,43 +189,43 @@ export class SwarmMachine {
 
   // --- Inputs ---
 
-  /** Routes an input to its handler. Returns whether the input concerns only membership and gossip. */
-  #dispatch(input: In, localMs: number): boolean {
+  /** Routes an input to its handler. */
+  #dispatch(input: In, localMs: number): Heard {
     switch (input.kind) {
       case "linkUp":
         this.#out.links.add(input.peer);
         this.#gossip.linkUp(input.peer, localMs);
         this.#assignments.decisions.linkUp(input.peer, this.#nowMs);
-        return true;
+        return "routine";
       case "linkDown":
         this.#linkDown(input.peer);
-        return false;
+        return "needsWork";
       case "refused":
-        if (this.#out.links.has(input.peer)) return true;
+        if (this.#out.links.has(input.peer)) return "routine";
         this.#membership.refused(input.peer, this.#nowMs);
         this.#results.linkDown(input.peer);
-        return false;
+        return "needsWork";
       case "frame":
         return this.#frame(input.from, this.#olderPeers.incoming(input), localMs);
       case "wake":
         this.#wakeAtMs = NEVER;
-        return true;
+        return "routine";
       case "report":
         this.#report(input.snapshot);
-        return false;
+        return "needsWork";
       case "prepared":
       case "phaseEnded":
       case "abort":
       case "log":
       case "observed":
         this.#phases.handle(input, this.#nowMs);
-        return input.kind === "log";
+        return input.kind === "log" ? "routine" : "needsWork";
       case "leave":
         this.#leaving.begin(this.#nowMs);
-        return false;
+        return "needsWork";
       default:
         this.#command(input, localMs);
-        return false;
+        return "needsWork";
     }
   }
 
@@ -275,27 +279,25 @@ export class SwarmMachine {
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     // If most members are short of CPU, none could take more of the load, and each change of a weight costs a view.
     const { agreement } = this.#membership;
-    if (agreement.pace.factor > 1 && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
+    if (agreement.slowdown.isActive && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
   #linkDown(peer: MemberId): void {
     this.#out.links.delete(peer);
     this.#results.linkDown(peer);
-    if (this.#gossip.linkDown(peer)) return;
+    if (this.#gossip.linkDown(peer) === "deliberate") return;
     this.#membership.agreement.linkClosed(peer, this.#nowMs);
     const member = this.members.get(peer);
     if (this.#membership.neighbours.includes(peer) && member !== undefined) this.#out.push({ kind: "probe", member });
   }
 
-  #frame(from: MemberId, frame: Frame, localMs: number): boolean {
+  #frame(from: MemberId, frame: Frame, localMs: number): Heard {
     // A gossipsub message may come from an agent that is not a linked peer.
     const peer = this.#gossip.peer(from);
-    const isOurs =
-      peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
-    if (isOurs && frame.peerStatus !== undefined) {
+    if (peer !== undefined && this.#originOf(peer, frame, localMs) === "ownLineage" && frame.peerStatus !== undefined) {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
-      if (!this.#membership.hear(frame, from, this.#nowMs)) this.untrustedFrames++;
+      if (this.#membership.hear(frame, from, this.#nowMs) === "untrusted") this.untrustedFrames++;
     }
     // An agent that was paused may read the last frames of a leaver only after it has noticed that the link is closed.
     // They may hold the only copy of the view without that leaver.
@@ -303,23 +305,28 @@ export class SwarmMachine {
       this.#membership.hear(frame, from, this.#nowMs);
     this.#assignments.take(frame, from, this.#nowMs);
     this.#phases.hear(frame, from, this.#nowMs);
-    const hasHandover = this.#assignments.handovers.hear(frame, from, this.#nowMs);
-    const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined && !hasHandover;
+    const handover = this.#assignments.handovers.hear(frame, from, this.#nowMs);
+    const results = this.#results.hear(from, frame, this.#nowMs);
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
-    return !this.#assignments.decisions.hear(frame, from, this.#nowMs) && isRoutine;
+    const receipts = this.#assignments.decisions.hear(frame, from, this.#nowMs);
+    const isRoutine = [handover, results, receipts].every(
+      (heard: boolean | Heard) => heard === "routine" || heard === false,
+    );
+    return isRoutine && frame.runs === undefined ? "routine" : "needsWork";
   }
 
   /**
-   * Switches to a peer's lineage and its swarm time if the frame carries that lineage's full state and this agent's
-   * lineage yields to it. Returns whether it switched.
+   * Tells whether a frame is of this agent's lineage. If the frame carries the full state of a lineage to which this
+   * agent's yields, the agent first switches to that lineage and its swarm time.
    */
-  #follows(peer: Peer, frame: Frame, localMs: number): boolean {
+  #originOf(peer: Peer, frame: Frame, localMs: number): Origin {
+    if (this.#gossip.received(peer, frame, localMs) === "ownLineage") return "ownLineage";
     const { peerStatus } = frame;
-    if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return false;
+    if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return "elsewhere";
     const lineage = { id: peerStatus.lineage, bornMs: peerStatus.bornMs };
     const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
     const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
-    if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return false;
+    if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return "elsewhere";
     // The runs of the new lineage are in the same frame or arrived before it.
     this.runs.lineage = lineage.id;
     this.#time.adopt(peerStatus.sentAtMs, localMs);

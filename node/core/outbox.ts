@@ -5,6 +5,9 @@ import type { Reply, Effect, SwarmEvent } from "./events.ts";
 import type { Frame } from "./frame.ts";
 import type { MemberId } from "./records.ts";
 
+/** Says what an input leads to. "routine" ends with membership and gossip, and "needsWork" makes runs and results due. */
+export type Heard = "routine" | "needsWork";
+
 const NOTHING = Object.freeze([]) as unknown as Effect[];
 
 export class Outbox {

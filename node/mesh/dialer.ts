@@ -2,18 +2,17 @@
 // agents.
 
 import { multiaddr } from "@multiformats/multiaddr";
-import { SHORTAGE } from "../core/limits.ts";
 import { needsRelay } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
 import { hash32 } from "../core/view/rings.ts";
 import { isLoopbackAddress } from "./addresses.ts";
+import { dialTimeout, slowdownOf } from "./dial-timeout.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import type { Host } from "./host.ts";
 import { JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
-import { pacedTimeout } from "./paced-timeout.ts";
 import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 
 /**
@@ -50,11 +49,11 @@ const MAX_FOUND = 10_000;
 const SEED_DIAL_TIMEOUT_MS = 5000;
 /**
  * Two members that become neighbours would dial each other at once, and one of the two handshakes would be wasted. One
- * of them therefore waits this long, times the pace. A longer wait would come near the timeout for a silent neighbour.
+ * of them therefore waits this long, scaled by the slowdown. A longer wait would come near the timeout for a silent neighbour.
  */
 const SECOND_DIAL_MS = 200;
 /**
- * An agent that has heard of a lineage only from other newcomers waits once or twice this long, times the pace, before it
+ * An agent that has heard of a lineage only from other newcomers waits once or twice this long, scaled by the slowdown, before it
  * dials the members. Agents that start together pass through several lineages within seconds.
  */
 const FIRST_CONTACT_MS = 300;
@@ -117,12 +116,13 @@ export class Dialer {
   hold(members: readonly MemberRecord[]): void {
     const self = this.#host.peerId.toString();
     const { isMember } = this.#options;
+    const slowdown = slowdownOf(this.#options);
     const knowsMember = this.#host.getConnections().some(({ remotePeer }) => isMember(remotePeer.toString()));
     for (const { id } of members) {
       if (this.#wanted.has(id) || !isMember(id)) continue;
-      if (isMember(self) && dialsFirst(id, self)) this.#await(id, SECOND_DIAL_MS * this.#pace());
+      if (isMember(self) && dialsFirst(id, self)) this.#await(id, slowdown.scale(SECOND_DIAL_MS));
       else if (!isMember(self) && !knowsMember)
-        this.#await(id, FIRST_CONTACT_MS * Math.min(this.#pace(), SHORTAGE.maxWaitFactor) * (1 + Math.random()));
+        this.#await(id, slowdown.scale(FIRST_CONTACT_MS, "capped") * (1 + Math.random()));
     }
     this.#wanted = new Map(members.map((member) => [member.id, member]));
     this.#dialWanted();
@@ -145,10 +145,6 @@ export class Dialer {
       this.#awaited.delete(peer);
       if (this.#wanted.has(peer) && !this.#links.has(peer)) this.#dialWanted();
     }, waitMs).unref();
-  }
-
-  #pace(): number {
-    return this.#options.pace?.() ?? 1;
   }
 
   /** Dials a member once, or returns the dial in progress. Calls `refused` if every address refused the connection. */
@@ -199,8 +195,7 @@ export class Dialer {
     const now = performance.now();
     const alone = this.#links.count() === 0;
     if (join.length + joinNames.length === 0 || (!alone && now < this.#nextDiscoveryMs)) return;
-    const every =
-      join.length === 0 ? REDISCOVER_NAMES_MS : REDISCOVER_MS * Math.min(this.#pace(), SHORTAGE.maxWaitFactor);
+    const every = join.length === 0 ? REDISCOVER_NAMES_MS : slowdownOf(this.#options).scale(REDISCOVER_MS, "capped");
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
@@ -232,7 +227,7 @@ export class Dialer {
   async #dialSeed(address: string): Promise<boolean> {
     try {
       const { remotePeer } = await this.#host.dial(multiaddr(address), {
-        signal: pacedTimeout(SEED_DIAL_TIMEOUT_MS, this.#options),
+        signal: dialTimeout(SEED_DIAL_TIMEOUT_MS, this.#options),
       });
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
@@ -242,7 +237,7 @@ export class Dialer {
     } catch (cause) {
       // An agent that has passed the handshake before has the right key, so its silence means that it is stalled.
       // While the swarm is short of CPU, that is the likely reason for any silence.
-      const isStalled = (this.#found.has(address) || this.#pace() > 1) && isTimeout(cause);
+      const isStalled = (this.#found.has(address) || slowdownOf(this.#options).isActive) && isTimeout(cause);
       if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
       return false;

@@ -17,6 +17,7 @@ import { Admission } from "./admission.ts";
 import { BlobStreams } from "./blob-streams.ts";
 import { Calls } from "./calls.ts";
 import { Circuits } from "./circuits.ts";
+import { slowdownOf } from "./dial-timeout.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -170,7 +171,7 @@ export class Mesh implements Network {
       needsRelay: needsRelay(this),
       zoneOf: (member) => events.zoneOf?.(member),
       relays: () => events.relays?.() ?? [],
-      pace: () => events.pace?.() ?? 1,
+      slowdown: () => slowdownOf(events),
       refused: (peer) => events.refused(peer),
     });
     this.#dialer.start();

@@ -1,5 +1,6 @@
 // Defines the network interface that the shell uses, and a no-op implementation for a swarm of one agent.
 
+import type { TimeoutScale } from "../core/agreement/lease/slowdown.ts";
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, MemberRecord } from "../core/records.ts";
 import type { BlobRef } from "../plan/types.ts";
@@ -104,8 +105,8 @@ export interface NetworkEvents {
   zoneOf?(member: MemberId): string | undefined;
   /** Returns the members through which those that only dial out are reached. */
   relays?(): readonly Reachable[];
-  /** Returns the factor by which timeouts are stretched while agents are short of CPU. */
-  pace?(): number;
+  /** Stretches the timeouts of dials while agents are short of CPU. */
+  slowdown?(): TimeoutScale;
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
   /** Called when a dial was refused, which means that the member's process is gone. */

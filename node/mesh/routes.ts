@@ -5,9 +5,9 @@ import { peerIdFromString } from "@libp2p/peer-id";
 import { multiaddr } from "@multiformats/multiaddr";
 import { CIRCUIT, needsRelay, publicAddressOf } from "../core/membership/relays.ts";
 import { Circuits } from "./circuits.ts";
+import { dialTimeout } from "./dial-timeout.ts";
 import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
 import type { NetworkEvents, Reachable } from "./network.ts";
-import { pacedTimeout } from "./paced-timeout.ts";
 
 /** The timeout for dialling one address of a member. */
 const DIAL_TIMEOUT_MS = 3000;
@@ -17,7 +17,7 @@ const DISTANT_TIMEOUT_MS = 5000;
 /** No relay has a connection to the member. It is gone, or it has only just started. */
 export class NotAtRelaysError extends Error {}
 
-export type Topology = Pick<NetworkEvents, "zoneOf" | "relays" | "pace">;
+export type Topology = Pick<NetworkEvents, "zoneOf" | "relays" | "slowdown">;
 
 export class Routes {
   readonly #host: Host;
@@ -99,6 +99,6 @@ export class Routes {
   async #dial({ id }: Reachable, addresses: readonly string[], timeoutMs: number): Promise<Connection> {
     const suffix = `/p2p/${peerIdFromString(id).toString()}`;
     const targets = addresses.map((address) => multiaddr(address.endsWith(suffix) ? address : address + suffix));
-    return this.#host.dial(targets, { signal: pacedTimeout(timeoutMs, this.#topology) });
+    return this.#host.dial(targets, { signal: dialTimeout(timeoutMs, this.#topology) });
   }
 }

@@ -3,13 +3,14 @@
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, RunSpec } from "../core/records.ts";
 import { firstControl } from "../core/runs/run-record.ts";
-import { levelOf, PROTOCOL_LEVEL } from "../core/view/levels.ts";
+import { levelOf } from "../core/view/levels.ts";
+import { MIN_PROTOCOL_LEVEL } from "../plan/required-level.ts";
 import { planHash } from "./plan-hash.ts";
 
 /** Returns the level of a frame's sender if it is too low. An agent that asks to join sends its own record. */
 export function tooOldLevel({ members = [] }: Frame, sender: MemberId): number | null {
   const record = members.find(({ id }) => id === sender);
-  return record !== undefined && levelOf(record) < PROTOCOL_LEVEL ? levelOf(record) : null;
+  return record !== undefined && levelOf(record) < MIN_PROTOCOL_LEVEL ? levelOf(record) : null;
 }
 
 /**

@@ -41,7 +41,7 @@ const MAX_WINDOW = 2 ** 40;
 /** The maximum weight in a view, in hundredths of a worker. A larger weight is an attack or a bug. */
 const MAX_WEIGHT = 100 * MAX_WORKERS;
 /** The maximum factor by which a member may ask the swarm to stretch its timeouts. Agents ask for at most 16. */
-const MAX_PACE = 64;
+const MAX_SLOWDOWN = 64;
 /** Maps the wire's `rank` to the core's. No agent sends 1. */
 const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
@@ -68,7 +68,7 @@ export function peerStatusFromWire(wire: Loose): PeerStatus {
 }
 
 export function heartbeatToWire(heartbeat: Heartbeat, base: number): Loose {
-  const { view, window, present, excluded, pace, grantsLongLease } = heartbeat;
+  const { view, window, present, excluded, slowdown, grantsLongLease } = heartbeat;
   const those = bitsetToWire(present);
   const others = bitsetToWire(excluded);
   return {
@@ -78,19 +78,19 @@ export function heartbeatToWire(heartbeat: Heartbeat, base: number): Loose {
     presentGaps: those.gaps,
     excluded: others.bits,
     excludedGaps: others.gaps,
-    pace,
+    slowdown,
     grantsLongLease,
   };
 }
 
 export function heartbeatFromWire(wire: Loose, base: number): Heartbeat {
-  const pace = count(wire, "pace", MAX_PACE);
+  const slowdown = count(wire, "slowdown", MAX_SLOWDOWN);
   return {
     view: count(wire, "view"),
     window: windowFrom(wire, "window", base),
     excluded: bitsetFromWire(wire, "excluded", "excludedGaps"),
     present: bitsetFromWire(wire, "present", "presentGaps"),
-    ...(pace > 1 ? { pace } : {}),
+    ...(slowdown > 1 ? { slowdown } : {}),
     ...(wire["grantsLongLease"] === true ? { grantsLongLease: true } : {}),
   };
 }

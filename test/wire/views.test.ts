@@ -114,7 +114,7 @@ it("the terms of a swarm that is short of CPU survive the wire", () => {
     window: WINDOW,
     excluded: positions(),
     present: positions(1),
-    pace: 4,
+    slowdown: 4,
     grantsLongLease: true,
   };
   const frame = { peerStatus: { ...PEER_STATUS, longLeaseUntil: WINDOW + 9 }, heartbeats: [heartbeat] };

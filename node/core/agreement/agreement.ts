@@ -21,8 +21,8 @@ import { Heartbeats, NO_TERMS } from "./lease/heartbeats.ts";
 import { IdleMode, slackOf } from "./lease/idle-mode.ts";
 import { Lease } from "./lease/lease.ts";
 import { Liveness } from "./lease/liveness.ts";
-import { Pace } from "./lease/pace.ts";
 import { stripeOfShare } from "./lease/share.ts";
+import { Slowdown } from "./lease/slowdown.ts";
 import { type Step, Timeline } from "./lease/timeline.ts";
 
 /** This shared empty list stands in for an absent list of a frame, which avoids an allocation for each one. */
@@ -32,7 +32,7 @@ const EMPTY_LIST: readonly never[] = [];
 export class Agreement {
   readonly lineage: Lineage;
   readonly idleMode: IdleMode;
-  readonly pace: Pace;
+  readonly slowdown: Slowdown;
   readonly chain: Chain;
   readonly #self: MemberId;
   readonly #requests: ViewRequests;
@@ -55,7 +55,7 @@ export class Agreement {
   /** This is the window of this agent's last heartbeat, or the one in which it adopted the view if that is later. */
   #sentWindow: number;
   /** These are the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
-  #ownPace = 1;
+  #ownSlowdown = 1;
   #needsLease = false;
   /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
   #hearsSinceWindow: number;
@@ -73,9 +73,9 @@ export class Agreement {
     requests: ViewRequests,
     nowMs: number,
     dropped = nothingDropped(),
-    pace = new Pace(),
+    slowdown = new Slowdown(),
   ) {
-    this.pace = pace;
+    this.slowdown = slowdown;
     this.lineage = lineage;
     this.idleMode = new IdleMode(nowMs);
     this.#self = self;
@@ -84,16 +84,16 @@ export class Agreement {
     this.#dropped = dropped;
     this.#heartbeats = new Heartbeats(dropped);
     this.#acks = new Acks(chain);
-    this.#liveness = new Liveness(chain, this.#heartbeats, this.#acks, this.#lease, pace);
+    this.#liveness = new Liveness(chain, this.#heartbeats, this.#acks, this.#lease, slowdown);
     this.#suspicions = new Suspicions(chain);
     this.#timeline = new Timeline(self);
     this.#handoffBarrier = new HandoffBarrier(self, chain, this.#acks, this.#heartbeats, this.#suspicions);
-    this.#failureDetector = new FailureDetector(nowMs);
+    this.#failureDetector = new FailureDetector(nowMs, slowdown);
     this.#proposer = new Proposer(requests);
     this.#position = chain.current.positionOf(self);
     this.#hearsSinceWindow = this.#sentWindow = windowOf(nowMs);
     this.#localSuspicions = new LocalSuspicions(self, chain, nowMs);
-    this.#ballots = new Ballots(chain.current, this.#position, dropped);
+    this.#ballots = new Ballots(chain.current, this.#position, dropped, slowdown);
     this.#watchNeighbours(nowMs);
   }
 
@@ -123,14 +123,14 @@ export class Agreement {
   #dependsOnShortLease(nowMs: number): boolean {
     const window = windowOf(nowMs);
     if (!this.#lease.isShort(window)) return false;
-    return this.pace.factor === 1 || (this.#needsLease && window > this.pace.longLeaseUntil);
+    return !this.slowdown.isActive || (this.#needsLease && window > this.slowdown.longLeaseUntil);
   }
 
   /** Records the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
-  setDemands(ownPace: number, needsLease: boolean, nowMs: number): void {
-    this.#ownPace = ownPace;
+  setDemands(ownSlowdown: number, needsLease: boolean, nowMs: number): void {
+    this.#ownSlowdown = ownSlowdown;
     this.#needsLease = needsLease;
-    if (ownPace > 1) this.pace.hear(ownPace, windowOf(nowMs));
+    if (ownSlowdown > 1) this.slowdown.hear(ownSlowdown, windowOf(nowMs));
   }
 
   /** Returns the members whose heartbeats have lately said that they are short of CPU. */
@@ -140,7 +140,7 @@ export class Agreement {
 
   /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
   markActive(nowMs: number): void {
-    if (this.idleMode.markActive(nowMs)) this.#becomeActive(nowMs);
+    if (this.idleMode.markActive(nowMs) === "activated") this.#becomeActive(nowMs);
   }
 
   /**
@@ -199,7 +199,7 @@ export class Agreement {
     if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
     return Math.max(
       this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs()),
-      this.#lease.longUntilMs(nowMs, this.pace.factor),
+      this.#lease.longUntilMs(nowMs, this.slowdown),
     );
   }
 
@@ -254,7 +254,7 @@ export class Agreement {
 
   /** Records that a frame of this lineage arrived from `peer`. `idleFrom` comes from the frame's `PeerStatus`. */
   heard(peer: MemberId, nowMs: number, idleFrom: number): void {
-    if (this.idleMode.hear(idleFrom, nowMs)) this.#becomeActive(nowMs);
+    if (this.idleMode.hear(idleFrom, nowMs) === "activated") this.#becomeActive(nowMs);
     this.#failureDetector.heard(peer, nowMs, slackOf(idleFrom, nowMs));
     this.#takeSuspicion(this.#localSuspicions.withdraw(peer), nowMs);
   }
@@ -307,8 +307,7 @@ export class Agreement {
   turn(dueMs: number, nowMs: number, roundTripMs = 0, decides = true): boolean {
     if (!(this.#isStale && decides) && nowMs < this.#nextTurnMs) return false;
     const window = windowOf(nowMs);
-    this.pace.advance(window);
-    this.#failureDetector.pace = this.pace.factor;
+    this.slowdown.advance(window);
     if (this.#failureDetector.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#failureDetector.degradedFromMs())
       this.#lease.shorten(window);
     for (const id of this.#failureDetector.silent(nowMs, this.#lease.majorityWindow >= window - 1))
@@ -320,7 +319,7 @@ export class Agreement {
     this.#isStale = false;
     this.#decide(window, nowMs);
     // Leases end at the start of a window, so the barrier is evaluated for the next window.
-    this.#handoffBarrier.observe(window + 1, nowMs, this.pace.longLeaseUntil);
+    this.#handoffBarrier.observe(window + 1, nowMs, this.slowdown.longLeaseUntil);
     const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#handoffBarrier.holders(view, at));
     this.#nextTurnMs = Math.min(
       this.#heartbeatDebounce.dueMs(),
@@ -431,7 +430,7 @@ export class Agreement {
     if (this.#position < 0 || this.#ballots.isBound(this.#window)) return;
     const terms = this.#terms();
     // Late members skip different windows, so no single window would have a quorum unless they make up for those.
-    const missed = this.pace.factor === 1 ? 0 : Math.min(LEASE_WINDOWS, this.#window - this.#sentWindow - 1);
+    const missed = this.slowdown.isActive ? Math.min(LEASE_WINDOWS, this.#window - this.#sentWindow - 1) : 0;
     for (let window = this.#window - Math.max(0, missed); window <= this.#window; window++) {
       if (window < this.#window && !this.idleMode.isHeartbeatWindow(window)) continue;
       if (this.#liveness.send(window, this.#suspicions.excluded(), this.#position, terms)) this.#isStale = true;
@@ -440,8 +439,11 @@ export class Agreement {
   }
 
   #terms(): HeartbeatTerms {
-    if (this.pace.factor === 1) return NO_TERMS;
-    return { ...(this.#ownPace > 1 && { pace: this.#ownPace }), ...(this.#needsLease && { grantsLongLease: true }) };
+    if (!this.slowdown.isActive) return NO_TERMS;
+    return {
+      ...(this.#ownSlowdown > 1 && { slowdown: this.#ownSlowdown }),
+      ...(this.#needsLease && { grantsLongLease: true }),
+    };
   }
 
   #takeSuspicion(suspicion: Suspicion | null, nowMs: number): void {
@@ -456,8 +458,7 @@ export class Agreement {
     for (;;) {
       const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#requests);
       const excluded = this.#suspicions.excluded();
-      const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs, this.pace.factor);
-      this.#ballots.pace = this.pace.factor;
+      const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs, this.slowdown);
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
       this.#ballots.lock(window);
       const commit = this.#ballots.committed();
@@ -475,7 +476,7 @@ export class Agreement {
     this.#position = view.positionOf(this.#self);
     if (!wasMember) this.#hearsSinceWindow = windowOf(nowMs);
     this.#sentWindow = windowOf(nowMs);
-    this.#ballots = new Ballots(view, this.#position, this.#dropped);
+    this.#ballots = new Ballots(view, this.#position, this.#dropped, this.slowdown);
     this.#acks.prune();
     this.#suspicions.viewChanged();
     this.#updatePresence();

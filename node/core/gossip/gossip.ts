@@ -1,6 +1,7 @@
 // Runs the gossip over an agent's links: batched updates, peer status, and the full state for peers that have missed an
 // update.
 
+import type { TimeoutScale } from "../agreement/lease/slowdown.ts";
 import type { Frame, PeerStatus } from "../frame.ts";
 import {
   APART_KEPT,
@@ -13,7 +14,6 @@ import {
   PULL_APART_EVERY_MS,
   PULL_EVERY_MS,
   QUIET_FLUSH_MS,
-  SHORTAGE,
   SPARE_LINK_MS,
   WINDOW_MS,
   windowOf,
@@ -25,6 +25,9 @@ import type { Outbox } from "../outbox.ts";
 import type { LineageId, MemberId } from "../records.ts";
 import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
+
+/** A frame is from "elsewhere" if its sender is in another lineage, or does not say in which. */
+export type Origin = "ownLineage" | "elsewhere";
 
 /** `Gossip` needs these functions from the rest of the machine. */
 export interface Deps {
@@ -75,8 +78,8 @@ export class Gossip {
 
   /** Returns this agent's status, which is part of every membership frame. */
   peerStatus(localMs: number): PeerStatus {
-    const { lineage, view, idleMode, pace } = this.#membership.agreement;
-    const { longLeaseUntil } = pace;
+    const { lineage, view, idleMode, slowdown } = this.#membership.agreement;
+    const { longLeaseUntil } = slowdown;
     return {
       lineage: lineage.id,
       bornMs: lineage.bornMs,
@@ -95,13 +98,13 @@ export class Gossip {
     this.#out.send(peer, { peerStatus: this.peerStatus(localMs) });
   }
 
-  /** Forgets the peer. Returns whether its link was closed deliberately. */
-  linkDown(peer: MemberId): boolean {
+  /** Forgets the peer, and says how its link was closed. */
+  linkDown(peer: MemberId): "deliberate" | "unexpected" {
     const known = this.#peers.get(peer);
-    if (known === undefined) return false;
+    if (known === undefined) return "unexpected";
     this.#peers.delete(peer);
     this.#time.linkDown(known.clock);
-    return known.isLeaving;
+    return known.isLeaving ? "deliberate" : "unexpected";
   }
 
   peer(id: MemberId): Peer | undefined {
@@ -121,11 +124,8 @@ export class Gossip {
     return missedMs;
   }
 
-  /**
-   * Records the status of a frame's sender. Returns whether the sender is in this agent's lineage, in which case the
-   * rest of the frame applies.
-   */
-  received(peer: Peer, frame: Frame, localMs: number): boolean {
+  /** Records the status of a frame's sender. The frame's membership data applies only if it is of "ownLineage". */
+  received(peer: Peer, frame: Frame, localMs: number): Origin {
     peer.heardMs = localMs;
     if (frame.hello === true) peer.owesState = false;
     if (frame.goodbye === true) peer.isLeaving = true;
@@ -135,7 +135,7 @@ export class Gossip {
       peer.stateSentMs = localMs;
       this.#deps.sendState(peer.id);
     }
-    if (frame.peerStatus === undefined) return false;
+    if (frame.peerStatus === undefined) return "elsewhere";
     const { peerStatus, echo } = frame;
     const isFirst = peer.peerStatus === null;
     if (peer.peerStatus?.lineage !== peerStatus.lineage || peer.peerStatus.view !== peerStatus.view)
@@ -143,7 +143,7 @@ export class Gossip {
     peer.peerStatus = peerStatus;
     if (!this.#isSameLineage(peerStatus)) {
       this.#membership.agreement.markActive(this.#time.swarmMs(localMs));
-      return false;
+      return "elsewhere";
     }
     if (isFirst && this.#isSpare(peer)) peer.leftOutIn = peerStatus.view;
     else if (isFirst) this.#sendUndecided(peer, localMs);
@@ -152,10 +152,10 @@ export class Gossip {
     // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
     // that join together would otherwise take each other's time for the swarm's.
     const member = this.#membership.agreement.view.memberOf(peer.id);
-    if (echo === undefined || member === undefined) return true;
+    if (echo === undefined || member === undefined) return "ownLineage";
     const isSettled = member.fromWindow <= windowOf(this.#time.swarmMs(localMs));
     this.#time.echoed(peer.clock, echo, peerStatus.sentAtMs, localMs, isSettled);
-    return true;
+    return "ownLineage";
   }
 
   /**
@@ -328,13 +328,13 @@ export class Gossip {
     return this.#membership.agreement.view.positionOf(id) >= 0;
   }
 
-  #pace(): number {
-    return this.#membership.agreement.pace.factor;
+  get #slowdown(): TimeoutScale {
+    return this.#membership.agreement.slowdown;
   }
 
   /** A full state is the most expensive frame, and a peer that is short of CPU is usually just late with an update. */
   #pullEveryMs(): number {
-    return PULL_EVERY_MS * Math.min(SHORTAGE.maxWaitFactor, this.#pace());
+    return this.#slowdown.scale(PULL_EVERY_MS, "capped");
   }
 
   #digest(): number {
@@ -365,7 +365,7 @@ export class Gossip {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     // After a single stall, a vote that is under way must hurry, because its view takes effect at a fixed time.
     const lastingMs = Math.min(this.#lateMs, this.#lateBeforeMs);
-    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS * this.#pace() + FLUSH_LATE_FACTOR * lastingMs);
+    this.#batchMs = Math.min(QUIET_FLUSH_MS, this.#slowdown.scale(FLUSH_MS) + FLUSH_LATE_FACTOR * lastingMs);
     this.#lateBeforeMs = this.#lateMs;
     this.#lateMs = 0;
     const peerStatus = this.peerStatus(localMs);
@@ -429,14 +429,14 @@ export class Gossip {
   #closeUnusedLinks(localMs: number): void {
     this.#linksCheckedMs = localMs;
     const surplus = this.#surplusOfNewcomer();
-    const spareMs = surplus.length > 0 ? NEWCOMER_SPARE_LINK_MS : SPARE_LINK_MS * this.#pace();
+    const spareMs = surplus.length > 0 ? NEWCOMER_SPARE_LINK_MS : this.#slowdown.scale(SPARE_LINK_MS);
     for (const peer of this.#peers.values()) {
       if (!this.#isSpare(peer) && !surplus.includes(peer)) {
         peer.usedMs = localMs;
         // A link that has been silent this long is dead, and it must be closed before the peer can be dialled again.
-        if (localMs >= peer.heardMs + ZOMBIE_LINK_MS * this.#pace()) this.#unlink(peer);
+        if (localMs >= peer.heardMs + this.#slowdown.scale(ZOMBIE_LINK_MS)) this.#unlink(peer);
       } else if (localMs >= peer.usedMs + spareMs) {
-        const isAlive = localMs < peer.heardMs + SPARE_LINK_MS * this.#pace();
+        const isAlive = localMs < peer.heardMs + this.#slowdown.scale(SPARE_LINK_MS);
         if (isAlive && isLinkToRelay(this.#membership.members, this.#membership.own().id, peer.id)) {
           peer.usedMs = localMs;
           continue;

@@ -4,7 +4,7 @@
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
 import type { Chain as ChainData, Frame, Lineage, PeerStatus } from "../frame.ts";
-import { DISSOLVE_MS, SHORTAGE, startOf, windowOf } from "../limits.ts";
+import { DISSOLVE_MS, startOf, windowOf } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { Chain } from "../view/chain.ts";
@@ -257,20 +257,19 @@ export class Membership {
 
   /**
    * Processes the members, views and votes in a frame from a peer of this lineage. This data is not signed, so only
-   * members of the current view are trusted. Returns false if the sender is a non-member and sent data that only
-   * members may send.
+   * members of the current view are trusted. The frame is "untrusted" if a non-member sent such data.
    */
-  hear(frame: Frame, from: MemberId, nowMs: number): boolean {
+  hear(frame: Frame, from: MemberId, nowMs: number): "trusted" | "untrusted" {
     if (frame.chain !== undefined && this.#mayFollowAgain(frame.chain))
       this.follow(this.#agreement.lineage, frame, from, nowMs);
     const longLeaseUntil = frame.peerStatus?.longLeaseUntil;
     // This is accepted from any peer, because it only delays a takeover and must reach every agent that hears of its sender.
-    if (longLeaseUntil !== undefined) this.#agreement.pace.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
+    if (longLeaseUntil !== undefined) this.#agreement.slowdown.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
     const isTrusted = this.#isMember(from);
     if (isTrusted) this.#agreement.take(frame, nowMs);
-    return isTrusted || MEMBER_ONLY_FIELDS.every((part) => frame[part] === undefined);
+    return isTrusted || MEMBER_ONLY_FIELDS.every((part) => frame[part] === undefined) ? "trusted" : "untrusted";
   }
 
   /**
@@ -309,7 +308,7 @@ export class Membership {
       this.#pendingChanges,
       nowMs,
       this.#out.dropped,
-      agreement.pace,
+      agreement.slowdown,
     );
     this.members.catchUp(chain.all());
     this.#pendingChanges.follow(chain);
@@ -354,7 +353,7 @@ export class Membership {
     // admitted soon.
     const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
-    const waitMs = DISSOLVE_MS * Math.min(SHORTAGE.maxWaitFactor, this.#agreement.pace.factor);
+    const waitMs = this.#agreement.slowdown.scale(DISSOLVE_MS, "capped");
     if (isBound || mayJoin || nowMs < this.#majorityMs + waitMs || this.own().state === "left") return changed;
     this.#majorityMs = nowMs;
     this.#forgetLineage();

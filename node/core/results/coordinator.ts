@@ -75,7 +75,7 @@ export interface Gather extends Retries {
 
 /** The membership state that is needed to gather results. */
 export interface Deps {
-  readonly agreement: Pick<Agreement, "lineage" | "view" | "chain" | "isExcluded"> & Partial<Pick<Agreement, "pace">>;
+  readonly agreement: Pick<Agreement, "lineage" | "view" | "chain" | "isExcluded" | "slowdown">;
   readonly members: Members;
   readonly neighbours: readonly MemberId[];
 }

@@ -4,15 +4,9 @@
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Frame } from "../frame.ts";
-import {
-  ASSUMED_STEP_BYTES,
-  MAX_TRANSFER_TIMEOUT_MS,
-  QUERY_TIMEOUT_MS,
-  SHORTAGE,
-  TIMEOUT_TRANSFERS,
-} from "../limits.ts";
+import { ASSUMED_STEP_BYTES, MAX_TRANSFER_TIMEOUT_MS, QUERY_TIMEOUT_MS, TIMEOUT_TRANSFERS } from "../limits.ts";
 import { Members } from "../membership/members.ts";
-import type { Outbox } from "../outbox.ts";
+import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
@@ -97,21 +91,18 @@ export class Results {
     this.#replication.replicateAll();
   }
 
-  /**
-   * Processes the reports, query and query response of a frame, whose runs must already have been applied. Returns true
-   * if the frame had any of them.
-   */
-  hear(from: MemberId, frame: Frame, nowMs: number): boolean {
+  /** Processes the reports, query and query response of a frame, whose runs must already have been applied. */
+  hear(from: MemberId, frame: Frame, nowMs: number): Heard {
     // Slices take memory until their list is complete, so only those of known members are kept.
-    if (frame.seriesSlice !== undefined && this.#membership.members.get(from) === undefined) return true;
+    if (frame.seriesSlice !== undefined && this.#membership.members.get(from) === undefined) return "needsWork";
     const whole = this.#transfers.join(from, frame);
-    if (whole === null) return true;
+    if (whole === null) return "needsWork";
     const { runs, reports, query, queryResponse } = whole;
     for (const { spec } of runs ?? []) this.#replication.onRunKnown(spec.id);
     if (queryResponse !== undefined) this.#pendingQueries.onResponse(from, queryResponse, reports ?? [], nowMs);
     else if (reports !== undefined) this.#replication.take(reports, from);
     if (query !== undefined) this.#responder.onQuery(from, query, nowMs);
-    return reports !== undefined || query !== undefined || queryResponse !== undefined;
+    return (reports ?? query ?? queryResponse) === undefined ? "routine" : "needsWork";
   }
 
   /** Stops waiting for a peer that is disconnected or unreachable, and picks another replica in its place. */
@@ -147,15 +138,15 @@ export class Results {
     const id = run.spec.id;
     const inProgress = this.#coordinator.inProgress(id, withSeries);
     if (inProgress !== undefined) return inProgress;
-    const { view, pace } = this.#membership.agreement;
+    const { view, slowdown } = this.#membership.agreement;
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    const slowerMs = (Math.min(pace?.factor ?? 1, SHORTAGE.maxWaitFactor) - 1) * QUERY_TIMEOUT_MS;
+    const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
     const extraMs = Math.max(slowerMs, this.#extraMs(run, nowMs));
     // A retry dials dozens of members, whose handshakes would swamp an agent that is short of CPU. A live summary can
     // do without some members.
-    const mayDial = (atMs: number): boolean => !withSeries || (pace?.factor ?? 1) === 1 || !isActive(run, atMs);
+    const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
     const gather = this.#coordinator.open({ run: id, have, ...series }, { withSeries, extraMs, mayDial }, nowMs);
     gather.control = run.control;
     return gather;

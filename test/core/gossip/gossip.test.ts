@@ -353,7 +353,7 @@ describe("a link", () => {
     const { a, x } = spare();
     const closedMs = closes(a, x, () => ({ peerStatus: a.peerStatus() }));
     assert.ok(closedMs >= SPARE_LINK_MS && closedMs <= SPARE_LINK_MS + 2 * WINDOW_MS, String(closedMs));
-    assert.equal(a.gossip.linkDown(x), true, "the close counts as deliberate");
+    assert.equal(a.gossip.linkDown(x), "deliberate");
   });
 
   it("carries a goodbye before it is closed", () => {
@@ -405,7 +405,10 @@ describe("a link", () => {
   it("that failed is distinguished from one that was closed deliberately", () => {
     const a = new GossipFixture("bc").link("b", "c");
     a.hear("c", { goodbye: true });
-    assert.deepEqual([a.gossip.linkDown("b"), a.gossip.linkDown("c"), a.gossip.linkDown("x")], [false, true, false]);
+    assert.deepEqual(
+      [a.gossip.linkDown("b"), a.gossip.linkDown("c"), a.gossip.linkDown("x")],
+      ["unexpected", "deliberate", "unexpected"],
+    );
     assert.equal(a.gossip.peer("b"), undefined);
   });
 });

@@ -61,7 +61,7 @@ export class GossipFixture {
   /** Delivers a frame and returns whether it belongs to this agent's lineage. */
   hear(from: string, frame: Frame): boolean {
     const peer = this.gossip.peer(from)!;
-    const isSameLineage = this.gossip.received(peer, frame, this.nowMs);
+    const isSameLineage = this.gossip.received(peer, frame, this.nowMs) === "ownLineage";
     if (frame.peerStatus !== undefined) this.gossip.compare(peer, this.nowMs);
     return isSameLineage;
   }

@@ -74,7 +74,11 @@ describe("a member's agreement state", () => {
       ] as const) {
         const c = insider();
         const before = stateOf(c);
-        assert.equal(c.membership.hear(make(c.membership.agreement.view, c), from, NOW), isTrusted, from);
+        assert.equal(
+          c.membership.hear(make(c.membership.agreement.view, c), from, NOW),
+          isTrusted ? "trusted" : "untrusted",
+          from,
+        );
         const after = stateOf(c.turn());
         if (isTrusted) assert.notDeepEqual(after, before);
         else assert.deepEqual(after, before);
@@ -85,7 +89,7 @@ describe("a member's agreement state", () => {
   it("is not changed by a removed member", () => {
     const c = insider().adopt("b", "");
     const { view } = c.membership.agreement;
-    assert.equal(c.membership.hear({ commits: [commitOf(view, change(view, "a"))] }, "b", NOW), false);
+    assert.equal(c.membership.hear({ commits: [commitOf(view, change(view, "a"))] }, "b", NOW), "untrusted");
     assert.equal(c.view(), "3:ac");
   });
 

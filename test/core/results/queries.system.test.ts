@@ -59,7 +59,7 @@ describe("failures during a gather", () => {
     const net = new GatherNet(50, 1);
     reported(net);
     const requester = net.ids[0]!;
-    net.of(requester).pace.factor = 2;
+    net.of(requester).slowdown.hear(2, 0);
     net.pause(relay(net, requester, 0));
     net.nowMs = NOW + 1000;
     net.gather(requester);

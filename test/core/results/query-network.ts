@@ -2,6 +2,7 @@
 // machine.
 
 import assert from "node:assert/strict";
+import { Slowdown } from "../../../node/core/agreement/lease/slowdown.ts";
 import type { Effect } from "../../../node/core/events.ts";
 import type { Frame } from "../../../node/core/frame.ts";
 import { Members } from "../../../node/core/membership/members.ts";
@@ -28,7 +29,7 @@ export class Node {
   readonly results: Results;
   readonly excluded = new Set<string>();
   readonly view: AgreedView;
-  readonly pace = { factor: 1 };
+  readonly slowdown = new Slowdown();
   state: "up" | "crashed" | "paused" = "up";
   wakeAtMs = Infinity;
   /** The events that arrived while this agent was paused. */
@@ -42,7 +43,7 @@ export class Node {
     const position = view.positionOf(id);
     const lineage = { id: "lineage", bornMs: 0 };
     const deps: Deps = {
-      agreement: { lineage, view, chain, pace: this.pace, isExcluded: (other) => excluded.has(other) },
+      agreement: { lineage, view, chain, slowdown: this.slowdown, isExcluded: (other) => excluded.has(other) },
       members,
       neighbours: view.neighboursOf(position).map((one) => view.members[one]!.id),
     };

@@ -24,6 +24,7 @@ import {
 } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
+import { NO_SLOWDOWN, type TimeoutScale } from "../lease/slowdown.ts";
 
 /**
  * Returns the window from which members that locked a proposal in `ballot` stop sending heartbeats under the old view.
@@ -78,10 +79,10 @@ export class Ballots {
   #fullUpTo = Number.NEGATIVE_INFINITY;
 
   readonly #dropped: Dropped;
-  /** While members are short of CPU, a ballot stays open for this many times as long. */
-  pace = 1;
+  readonly #slowdown: TimeoutScale;
 
-  constructor(view: AgreedView, self: number, dropped = nothingDropped()) {
+  constructor(view: AgreedView, self: number, dropped = nothingDropped(), slowdown = NO_SLOWDOWN) {
+    this.#slowdown = slowdown;
     this.#view = view;
     this.#self = self;
     this.#dropped = dropped;
@@ -135,7 +136,7 @@ export class Ballots {
     const isRetry = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
     this.#timeoutWindows = isRetry ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
     this.#votedWindow = window;
-    this.#retryWindow = window + this.#paced(this.#timeoutWindows);
+    this.#retryWindow = window + this.#scaled(this.#timeoutWindows);
     this.#vote = choice;
     this.#floor = choice.ballot;
   }
@@ -156,7 +157,7 @@ export class Ballots {
       this.#floor = proposal.ballot;
       this.#vote = proposal;
       this.#votedWindow = window;
-      this.#retryWindow = window + this.#paced(this.#timeoutWindows);
+      this.#retryWindow = window + this.#scaled(this.#timeoutWindows);
       this.#markUnsent(proposal);
     }
   }
@@ -213,17 +214,17 @@ export class Ballots {
     }
     if (window <= this.#floor) return false;
     const isOutdated =
-      !hasSameMembers(wanted, lastVote.change) && window >= this.#votedWindow + this.#paced(TIMEOUT_WINDOWS);
+      !hasSameMembers(wanted, lastVote.change) && window >= this.#votedWindow + this.#scaled(TIMEOUT_WINDOWS);
     return isOutdated || window >= this.#retryWindow || !this.#canWin(lastVote, absent);
   }
 
   /** Returns true if a ballot is recent enough to be joined instead of opening another. */
   #isFresh(ballot: number, window: number): boolean {
-    return ballot >= window - this.#paced(1);
+    return ballot >= window - this.#scaled(1);
   }
 
-  #paced(windows: number): number {
-    return Math.min(MAX_TIMEOUT_WINDOWS, this.pace * windows);
+  #scaled(windows: number): number {
+    return Math.min(MAX_TIMEOUT_WINDOWS, this.#slowdown.scale(windows));
   }
 
   #canWin(proposal: Proposal, absent: Bitset): boolean {

@@ -1,10 +1,11 @@
 // The proposer decides which view change this agent wants and when it may open a ballot for it.
 
 import type { Bitset, ViewChange } from "../../frame.ts";
-import { MAX_SMALL_CHANGE, OPENING_ROUNDS, SHORTAGE, windowOf } from "../../limits.ts";
+import { MAX_SMALL_CHANGE, OPENING_ROUNDS, windowOf } from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
+import { NO_SLOWDOWN } from "../lease/slowdown.ts";
 import { candidateOf, NO_REQUESTS, CandidateDebounce, type ViewRequests } from "./candidate.ts";
 
 export interface Proposal {
@@ -43,7 +44,7 @@ export class Proposer {
    * window, may open a ballot. Any member may open one that only removes lost members, because their share of the load
    * is missing and suspicions spread quickly.
    */
-  propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number, pace = 1): Proposal {
+  propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number, slowdown = NO_SLOWDOWN): Proposal {
     const window = windowOf(nowMs);
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
@@ -52,10 +53,10 @@ export class Proposer {
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
     // Members that are short of CPU learn of joiners so slowly that each candidate seems settled, although all differ.
-    const isCheap = wanted.added.length <= (pace > 1 ? 1 : MAX_SMALL_CHANGE);
+    const isCheap = wanted.added.length <= (slowdown.isActive ? 1 : MAX_SMALL_CHANGE);
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
     if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
-    const turnOf = (ms: number): number => Math.floor(windowOf(ms) / Math.min(pace, SHORTAGE.maxWaitFactor));
+    const turnOf = (ms: number): number => Math.floor(windowOf(ms) / slowdown.scale(1, "capped"));
     const round = (turnOf(nowMs) - turnOf(this.#debounce.firstMs)) % OPENING_ROUNDS;
     return { wanted, mayOpen: openers(view, turnOf(nowMs), 2 ** round).includes(self) };
   }

@@ -18,6 +18,7 @@ import {
 } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
+import { NO_SLOWDOWN, type TimeoutScale } from "../lease/slowdown.ts";
 
 interface Watched {
   /** The member's silence is measured from this time. */
@@ -46,10 +47,10 @@ export class FailureDetector {
    * links.
    */
   #roundTripMs = 0;
-  /** The silence timeout is stretched by this factor while members are short of CPU. */
-  pace = 1;
+  readonly #slowdown: TimeoutScale;
 
-  constructor(nowMs: number) {
+  constructor(nowMs: number, slowdown = NO_SLOWDOWN) {
+    this.#slowdown = slowdown;
     this.#lastTurnMs = nowMs;
   }
 
@@ -196,8 +197,8 @@ export class FailureDetector {
   /** Returns the silence timeout. It is longer in a view of two, where no second observer can confirm a suspicion. */
   #timeoutMs(): number {
     return (
-      (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) +
-      (this.pace - 1) * SILENT_MS +
+      this.#slowdown.scale(SILENT_MS) +
+      (this.#watched.size === 1 ? SILENT_ALONE_MS - SILENT_MS : 0) +
       LAG_FACTOR * this.#lagMs +
       SILENT_ROUND_TRIPS * this.#roundTripMs
     );

@@ -127,14 +127,14 @@ export class Heartbeats {
 
   /**
    * Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). With
-   * `isShortOfCpu`, only those count that asked for a slower pace.
+   * `isShortOfCpu`, only those count that asked for a slowdown.
    */
   presentIn(view: AgreedView, fromWindow: number, beforeWindow: number, isShortOfCpu = false): Uint32Array {
     const present = emptyBitset(view.size);
     const others = new Map<AgreedView, Uint32Array>();
     for (let window = fromWindow; window < beforeWindow; window++) {
       for (const group of this.in(window)) {
-        if (isShortOfCpu && group.terms.pace === undefined) continue;
+        if (isShortOfCpu && group.terms.slowdown === undefined) continue;
         if (group.view === view) insertAll(present, group.present);
         else insertAll(emptySetOf(others, group.view), group.present);
       }
@@ -230,13 +230,13 @@ export class Heartbeats {
   }
 }
 
-function termsOf({ pace, grantsLongLease }: HeartbeatTerms): HeartbeatTerms {
-  if (pace === undefined && grantsLongLease === undefined) return NO_TERMS;
-  return { ...(pace !== undefined && { pace }), ...(grantsLongLease && { grantsLongLease }) };
+function termsOf({ slowdown, grantsLongLease }: HeartbeatTerms): HeartbeatTerms {
+  if (slowdown === undefined && grantsLongLease === undefined) return NO_TERMS;
+  return { ...(slowdown !== undefined && { slowdown }), ...(grantsLongLease && { grantsLongLease }) };
 }
 
 function isSameTerms(a: HeartbeatTerms, b: HeartbeatTerms): boolean {
-  return a.pace === b.pace && a.grantsLongLease === b.grantsLongLease;
+  return a.slowdown === b.slowdown && a.grantsLongLease === b.grantsLongLease;
 }
 
 /** Returns the bitset stored for `view`, and creates an empty one if there is none. */

@@ -47,20 +47,20 @@ export class IdleMode {
     return windowOf(nowMs) < this.#activatedWindow + ACTIVATING_WINDOWS;
   }
 
-  /** Records local activity. Returns true if this agent leaves idle mode as a result. */
-  markActive(nowMs: number): boolean {
+  /** Records local activity. */
+  markActive(nowMs: number): "activated" | "unchanged" {
     return this.hear(Number.POSITIVE_INFINITY, nowMs);
   }
 
-  /** Merges the `idleFrom` window that a peer announced. Returns true if this agent leaves idle mode as a result. */
-  hear(idleFrom: number, nowMs: number): boolean {
+  /** Merges the `idleFrom` window that a peer announced. */
+  hear(idleFrom: number, nowMs: number): "activated" | "unchanged" {
     const window = windowOf(nowMs);
     const until = Math.min(idleFrom, window + IDLE_AFTER_WINDOWS);
-    if (until <= this.#idleFrom) return false;
+    if (until <= this.#idleFrom) return "unchanged";
     const activates = this.isIdle(nowMs) && until > window;
     this.#idleFrom = until;
     if (activates) this.#activatedWindow = window;
-    return activates;
+    return activates ? "activated" : "unchanged";
   }
 
   /** Returns true if members send a heartbeat in this window. */

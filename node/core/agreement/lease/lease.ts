@@ -7,8 +7,9 @@ import {
   SHORT_LEASE_WINDOWS,
   startOf,
   SHORT_LEASE_MODE_WINDOWS,
-  SHORTAGE,
+  SLOWDOWN,
 } from "../../limits.ts";
+import type { TimeoutScale } from "./slowdown.ts";
 
 export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;
@@ -38,12 +39,12 @@ export class Lease {
 
   /**
    * Returns the deadline for the load threads that the long lease allows. It holds whatever happens to the links, and it
-   * waits `pace` times as long for a main thread that is known to be late. It waits longer after the pace has ended too,
+   * waits longer for a main thread that is known to be late. It does so after the slowdown has ended too,
    * because only then does it show whether the CPU is back.
    */
-  longUntilMs(nowMs: number, pace: number): number {
+  longUntilMs(nowMs: number, slowdown: TimeoutScale): number {
     const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);
-    const waitMs = Math.max(pace, SHORTAGE.factors[0]) * LEASE_RENEWAL_MS;
+    const waitMs = Math.max(slowdown.scale(LEASE_RENEWAL_MS), SLOWDOWN.factors[0] * LEASE_RENEWAL_MS);
     return endMs > nowMs ? Math.min(endMs, nowMs + waitMs) : Number.NEGATIVE_INFINITY;
   }
 

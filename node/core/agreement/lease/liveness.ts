@@ -8,7 +8,7 @@ import type { Chain } from "../../view/chain.ts";
 import type { Acks } from "./acks.ts";
 import { type HeartbeatGroup, type Heartbeats, NO_TERMS } from "./heartbeats.ts";
 import type { Lease } from "./lease.ts";
-import { Pace } from "./pace.ts";
+import { Slowdown } from "./slowdown.ts";
 
 /** Each gossip hop reaches this many further agents: all neighbours except the sender. */
 const SPREAD = 2 * RINGS - 1;
@@ -30,10 +30,10 @@ export class Liveness {
   readonly #heartbeats: Heartbeats;
   readonly #acks: Acks;
   readonly #lease: Lease;
-  readonly #pace: Pace;
+  readonly #slowdown: Slowdown;
 
-  constructor(chain: Chain, heartbeats: Heartbeats, acks: Acks, lease: Lease, pace = new Pace()) {
-    this.#pace = pace;
+  constructor(chain: Chain, heartbeats: Heartbeats, acks: Acks, lease: Lease, slowdown = new Slowdown()) {
+    this.#slowdown = slowdown;
     this.#chain = chain;
     this.#heartbeats = heartbeats;
     this.#acks = acks;
@@ -52,7 +52,7 @@ export class Liveness {
       const view = heartbeat.window > nowWindow + 1 ? undefined : this.#chain.at(heartbeat.view);
       const group = view === undefined ? null : this.#heartbeats.merge(heartbeat, view);
       if (group === null) continue;
-      this.#notePace(group);
+      this.#noteTerms(group);
       if (this.#noteAcks(group)) isNewAck = true;
       if (this.#matters(group, position) && !windows.includes(group.window)) windows.push(group.window);
     }
@@ -64,7 +64,7 @@ export class Liveness {
   send(window: number, excluded: Bitset, position: number, terms = NO_TERMS): boolean {
     const group = this.#heartbeats.set(this.#chain.current, window, excluded, position, terms);
     if (group === null) return false;
-    this.#notePace(group);
+    this.#noteTerms(group);
     if (this.#matters(group, position)) this.#lookForMajority(window, position);
     return this.#noteAcks(group);
   }
@@ -87,7 +87,7 @@ export class Liveness {
    * Returns the members with a heartbeat in this window or the previous one, which is too recent for them to be silent.
    */
   recentSenders(window: number): Bitset {
-    return this.#heartbeats.presentIn(this.#chain.current, window - this.#pace.factor, window + 1);
+    return this.#heartbeats.presentIn(this.#chain.current, window - this.#slowdown.scale(1), window + 1);
   }
 
   /** Returns the members that have been short of CPU in any of the windows whose heartbeats are kept. */
@@ -97,13 +97,13 @@ export class Liveness {
 
   /**
    * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. The set is empty if this agent sees no
-   * majority, because it may then be the isolated one, and while the pace allows for a silence that is nearly as long.
+   * majority, because it may then be the isolated one, and while the slowdown allows for a silence that is nearly as long.
    */
   mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
     const seesMajority = window <= this.#lease.majorityWindow + presenceWindows(size);
     const mayBeLate = this.#presenceWindows() >= MUTE_WINDOWS / 2;
-    if (!seesMajority || (this.#pace.factor > 1 && mayBeLate) || window < sinceWindow + MUTE_WINDOWS)
+    if (!seesMajority || (this.#slowdown.isActive && mayBeLate) || window < sinceWindow + MUTE_WINDOWS)
       return EMPTY_BITSET;
     return complement(this.#present(window, MUTE_WINDOWS), size);
   }
@@ -125,12 +125,12 @@ export class Liveness {
   }
 
   #presenceWindows(): number {
-    return Math.min(HEARTBEATS_KEPT, this.#pace.factor * presenceWindows(this.#chain.current.size));
+    return Math.min(HEARTBEATS_KEPT, this.#slowdown.scale(presenceWindows(this.#chain.current.size)));
   }
 
-  #notePace({ terms, window }: HeartbeatGroup): void {
-    if (terms.pace !== undefined) this.#pace.hear(terms.pace, window);
-    if (terms.grantsLongLease) this.#pace.grant(window);
+  #noteTerms({ terms, window }: HeartbeatGroup): void {
+    if (terms.slowdown !== undefined) this.#slowdown.hear(terms.slowdown, window);
+    if (terms.grantsLongLease) this.#slowdown.grant(window);
   }
 
   /**
@@ -163,7 +163,7 @@ export class Liveness {
 
   #lookForMajority(window: number, position: number): void {
     const view = this.#chain.current;
-    const mayBeLong = window > this.#lease.longLeaseWindow && window < this.#pace.longLeaseUntil;
+    const mayBeLong = window > this.#lease.longLeaseWindow && window < this.#slowdown.longLeaseUntil;
     if (mayBeLong && view.isQuorum(this.#heartbeats.presentFor(position, view, window, true)))
       this.#lease.sawLongLease(window);
     if (window <= this.#lease.majorityWindow) return;

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Proposal, Proposer } from "../../../../node/core/agreement/consensus/proposer.ts";
+import { Slowdown } from "../../../../node/core/agreement/lease/slowdown.ts";
 import type { Bitset } from "../../../../node/core/frame.ts";
 import { OPENING_ROUNDS, STABLE_MS, startOf, UNSTABLE_MS } from "../../../../node/core/limits.ts";
 import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
@@ -19,11 +20,11 @@ interface When {
   readonly windows?: number;
   readonly excluded?: Bitset;
   readonly laterMs?: number;
-  readonly pace?: number;
+  readonly slowdown?: number;
 }
 
 /** Returns the proposal of the member at position `self` after a continuous stream of join requests. */
-function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs = 0, pace = 1 }: When): Proposal {
+function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs = 0, slowdown = 1 }: When): Proposal {
   const requests = { joining: "", leaving: "" };
   const proposer = new Proposer(viewRequestsOf(requests));
   const endMs = startOf(W + windows) + UNSTABLE_MS;
@@ -32,7 +33,9 @@ function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs 
     proposer.review();
     proposer.propose(VIEW, self, excluded, ms);
   }
-  return proposer.propose(VIEW, self, excluded, endMs + laterMs, pace);
+  const scale = new Slowdown();
+  scale.hear(slowdown, 0);
+  return proposer.propose(VIEW, self, excluded, endMs + laterMs, scale);
 }
 
 /** Returns the positions of all members that may open a ballot. */
@@ -55,7 +58,7 @@ describe("a ballot for a ready candidate may be opened", () => {
 
   it("by few members if a settled candidate admits many agents, or several while CPU is short", () => {
     assert.equal(openers({ windows: OPENING_ROUNDS - 1, laterMs: STABLE_MS }).length, 1);
-    assert.equal(openers({ pace: 4, laterMs: STABLE_MS }).length, 1);
+    assert.equal(openers({ slowdown: 4, laterMs: STABLE_MS }).length, 1);
   });
 
   it("by a different member in each cycle", () => {

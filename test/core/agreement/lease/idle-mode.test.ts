@@ -29,7 +29,7 @@ describe("an agent enters idle mode", () => {
 
   it("later after each new activity", () => {
     const one = new IdleMode(at(W));
-    assert.equal(one.markActive(at(W + 7)), false, "the agent was already active");
+    assert.equal(one.markActive(at(W + 7)), "unchanged", "the agent was already active");
     assert.equal(one.idleFrom, LATER + 7);
   });
 
@@ -41,7 +41,7 @@ describe("an agent enters idle mode", () => {
   for (const [name, announced, expected] of heard) {
     it(name, () => {
       const one = new IdleMode(at(W));
-      assert.equal(one.hear(announced, at(W + 5)), false);
+      assert.equal(one.hear(announced, at(W + 5)), "unchanged");
       assert.equal(one.idleFrom, expected);
     });
   }
@@ -51,15 +51,15 @@ describe("an idle agent", () => {
   const idleAgent = () => new IdleMode(at(W));
 
   it("becomes active on local or remote activity", () => {
-    assert.equal(idleAgent().markActive(at(LATER)), true);
-    assert.equal(idleAgent().hear(LATER + 1, at(LATER)), true);
+    assert.equal(idleAgent().markActive(at(LATER)), "activated");
+    assert.equal(idleAgent().hear(LATER + 1, at(LATER)), "activated");
   });
 
   it("stays idle if a peer announces a window that has already begun", () => {
     const one = idleAgent();
     assert.deepEqual(
       [LATER, LATER + 2].map((announced) => one.hear(announced, at(LATER + 2))),
-      [false, false],
+      ["unchanged", "unchanged"],
     );
     assert.equal(one.isIdle(at(LATER + 2)), true);
   });

@@ -1,12 +1,15 @@
-// This file holds the pace of a lineage: the factor by which its members stretch their timeouts while any of them is
-// short of CPU. Without it, lateness causes suspicions, and the frames that those cost cause more lateness.
+// While any member is short of CPU, all members stretch their timeouts by a factor, the slowdown. Without it, lateness
+// causes suspicions, and the frames that those cost cause more lateness.
 //
-// A member that is late says so in its heartbeats (Lifeguard, arXiv 1707.00788). The pace only delays decisions, so
+// A late member asks for a factor in its heartbeats (Lifeguard, arXiv 1707.00788). The slowdown only delays decisions, so
 // members need not agree on it. The long lease is the one part that affects safety: see `grant`.
 
-import { LEASE_WINDOWS, SHORTAGE } from "../../limits.ts";
+import { LEASE_WINDOWS, SLOWDOWN } from "../../limits.ts";
 
-export class Pace {
+/** This is all that the owner of a timeout needs to know of the slowdown. */
+export type TimeoutScale = Pick<Slowdown, "factor" | "isActive" | "scale">;
+
+export class Slowdown {
   /** Maps each factor that a member has asked for to the last window in which it applies. */
   readonly #untilWindow = new Map<number, number>();
   #factor = 1;
@@ -17,16 +20,25 @@ export class Pace {
     return this.#factor;
   }
 
+  get isActive(): boolean {
+    return this.#factor > 1;
+  }
+
+  /** Stretches a timeout, in any unit. A timeout that users wait for is "capped", and grows by less. */
+  scale(timeout: number, how: "full" | "capped" = "full"): number {
+    return timeout * (how === "full" ? this.#factor : Math.min(this.#factor, SLOWDOWN.maxCappedFactor));
+  }
+
   /** Records a heartbeat of `window` from a member that asks for `factor`. */
   hear(factor: number, window: number): void {
-    const untilWindow = window + Math.max(SHORTAGE.minHoldWindows, SHORTAGE.holdWindows * factor);
+    const untilWindow = window + Math.max(SLOWDOWN.minHoldWindows, SLOWDOWN.holdWindows * factor);
     this.#untilWindow.set(factor, Math.max(untilWindow, this.#untilWindow.get(factor) ?? 0));
     this.#factor = Math.max(this.#factor, factor);
   }
 
   /** Drops the factors that no member has asked for lately. */
   advance(window: number): void {
-    if (this.#factor === 1) return;
+    if (!this.isActive) return;
     for (const [factor, untilWindow] of this.#untilWindow) if (window > untilWindow) this.#untilWindow.delete(factor);
     this.#factor = Math.max(1, ...this.#untilWindow.keys());
   }
@@ -50,3 +62,5 @@ export class Pace {
     return this.#longLeaseUntil;
   }
 }
+
+export const NO_SLOWDOWN: TimeoutScale = new Slowdown();
