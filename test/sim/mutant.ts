@@ -1,18 +1,33 @@
-// Runs a scenario on a mutated copy of the code, seed after seed, until a guarantee is violated. mutations.system.test.ts
-// starts this script.
+// Runs a scenario, seed after seed, until a guarantee is violated or an assertion fails. mutations.ts starts this script.
 
-import { pathToFileURL } from "node:url";
+import "../../node/tools/table.ts";
+import { BrokenInvariant } from "../../node/core/assert.ts";
+import { Target } from "../../sim/agent/target.ts";
+import { runScenario } from "../../sim/run.ts";
+import { scenarioNamed } from "../../sim/scenarios/all.ts";
 
-const [folder = "", scenario = "", agents = "", seeds = ""] = process.argv.slice(2);
-const { runScenario } = await import(pathToFileURL(`${folder}/sim/run.ts`).href);
-const { scenarioNamed } = await import(pathToFileURL(`${folder}/sim/scenarios/all.ts`).href);
+const [scenario = "", agents = "", seeds = ""] = process.argv.slice(2);
 
-for (let seed = 1; seed <= Number(seeds); seed++) {
-  const outcome = runScenario({ scenario: scenarioNamed(scenario), agents: Number(agents), seed });
-  if (outcome.held) continue;
-  const violated = outcome.findings.filter((finding: { held: boolean }) => !finding.held);
-  console.log(`seed ${seed}: ${violated.map((finding: { promise: string }) => finding.promise).join(", ")}`);
-  process.exit(0);
+// A simulation that throws returns no outcome, so its target is watched from here.
+let duplicates = 0;
+const { hit } = Target.prototype;
+Target.prototype.hit = function (...args) {
+  hit.apply(this, args);
+  duplicates = this.duplicates;
+};
+
+function firstFailure(): string {
+  for (let seed = 1; seed <= Number(seeds); seed++) {
+    try {
+      const { held, findings } = runScenario({ scenario: scenarioNamed(scenario), agents: Number(agents), seed });
+      const violated = findings.filter((finding) => !finding.held).map(({ promise }) => promise);
+      if (!held) return `seed ${seed} violates: ${violated.join(", ")}`;
+    } catch (error) {
+      if (!(error instanceof BrokenInvariant)) throw error;
+      return `seed ${seed} trips after ${duplicates} duplicates: ${error.message}`;
+    }
+  }
+  return `not caught by ${seeds} seeds`;
 }
-console.log(`not caught by ${seeds} seeds`);
-process.exit(1);
+
+console.log(firstFailure());

@@ -1,5 +1,8 @@
 // Follows each change of a run's rate or absences until every member with a share has it or has lost its lease, so that
-// no arrival is sent twice however late the change arrives. docs/internals/membership.md states the rules.
+// no arrival is sent twice however late the change arrives.
+//
+// A change is a decision in the run's record. Members gossip receipts, which say by when each had it, and leave out every
+// stripe that another may have used without it (misses.ts).
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Step } from "../agreement/lease/timeline.ts";

@@ -19,7 +19,7 @@
 //   If A crashes at round 23, B waits until a view has removed A and A's lease has ended, and transfers [30, 100) to C.
 //   Rounds 23 to 29 are lost, because B cannot know whether A ran them.
 //
-// A fault can therefore lose rounds, but cannot repeat them.
+// A fault can therefore lose rounds, but cannot repeat them. See also docs/internals/membership.md#handing-over-work.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";

@@ -1,0 +1,224 @@
+// Lists faults that tests plant in the core, and runs the simulator with one of them.
+
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+interface Mutation {
+  readonly name: string;
+  readonly file: string;
+  readonly from: string;
+  readonly to: string;
+  /** An optional second replacement in the same file, as `[from, to]`. */
+  readonly also?: readonly [string, string];
+  readonly scenario: string;
+  /** The number of simulated agents. The default is 20. */
+  readonly agents?: number;
+  /** The guarantee that the fault violates when the assertions are off. */
+  readonly breaks: RegExp;
+  /** The assertion that the fault trips with the first seed, before the target notices anything. */
+  readonly trips?: string;
+}
+
+export const MUTATIONS: readonly Mutation[] = [
+  {
+    name: "the lease never ends",
+    file: "agreement/lease/lease.ts",
+    from: "      this.untilMs(window),\n",
+    to: "",
+    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
+    scenario: "reject",
+    breaks: /never (more|twice)/,
+  },
+  {
+    name: "one observer is enough to exclude a member",
+    file: "agreement/failure-detector/tally.ts",
+    from: "return suspecting >= Math.max(minSuspecting, half);",
+    to: "return suspecting >= Math.min(1, half);",
+    // The early exit in `areTooFew` enforces the same minimum, so it is changed too.
+    also: ["(isAbsent ? 1 : Math.min(2, positions.length));\n}", "1;\n}"],
+    scenario: "paths-reject",
+    breaks: /no false losses/,
+  },
+  {
+    name: "suspicions are never withdrawn",
+    file: "agreement/failure-detector/failure-detector.ts",
+    from: "this.#suspected.delete(target) ?",
+    to: "false ?",
+    scenario: "paths-reject",
+    agents: 3,
+    breaks: /no false losses/,
+  },
+  {
+    name: "heartbeats refute no suspicion",
+    file: "agreement/failure-detector/suspicions.ts",
+    from: "if (before === 0) return false;",
+    to: "return false;",
+    scenario: "split-one-way-tcp",
+    agents: 30,
+    breaks: /takes over/,
+  },
+  {
+    name: "a lease lasts one window longer than the other members assume",
+    file: "agreement/lease/lease.ts",
+    from: "return startOf(this.#majorityWindow + windows + 1);",
+    to: "return startOf(this.#majorityWindow + windows + 2);",
+    also: ["window <= this.#majorityWindow + windows)", "window <= this.#majorityWindow + windows + 1)"],
+    scenario: "reject",
+    breaks: /never (more|twice)/,
+  },
+  {
+    name: "growth waits for no acknowledgement",
+    file: "agreement/lease/handoff-barrier.ts",
+    from: "if (acknowledged >= view.number) continue;",
+    to: "continue;",
+    scenario: "reject",
+    breaks: /never (more|twice)/,
+  },
+  {
+    name: "a stripe moves onto one that a member whose share grows may still use",
+    file: "agreement/lease/share.ts",
+    from: "holders.map((holder) =>",
+    to: "holders.filter((one) => !widens(one.id, one.view, view)).map((holder) =>",
+    scenario: "leave-and-stall",
+    agents: 4,
+    breaks: /never twice/,
+  },
+  {
+    name: "the arrivals of a short lapse of the lease are skipped",
+    file: "../plan/schedule/lease.ts",
+    from: "const MAX_KEPT_GAP_MS = 1000;",
+    to: "const MAX_KEPT_GAP_MS = 0;",
+    scenario: "stall-then-leave",
+    agents: 4,
+    breaks: /conserves/,
+  },
+  {
+    name: "a view takes effect before its predecessor",
+    file: "view/view.ts",
+    from: "Math.max(change.fromWindow, this.fromWindow)",
+    to: "change.fromWindow",
+    scenario: "reject-in-joins",
+    agents: 2,
+    breaks: /never (more|twice)/,
+  },
+  {
+    name: "closed links do not shorten the lease",
+    file: "agreement/lease/lease.ts",
+    from: "return window < this.#shortUntilWindow;",
+    to: "return false;",
+    // The silence that follows a closed link also shortens the lease, so that rule is removed too.
+    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
+    scenario: "reject",
+    breaks: /never (more|twice)/,
+  },
+  {
+    name: "a takeover ignores long leases",
+    file: "agreement/lease/handoff-barrier.ts",
+    from: "if (window <= longLeaseUntil) break;",
+    to: "",
+    scenario: "cpu-short-reject",
+    agents: 12,
+    breaks: /never more/,
+  },
+  {
+    name: "a member that avoids a missed stripe looks for room on the whole circle",
+    file: "control/misses.ts",
+    from: "widestGap(within, taken)",
+    to: "widestGap(WHOLE, taken)",
+    scenario: "missed-pause",
+    agents: 5,
+    breaks: /never (more|twice)/,
+    trips: "an assignment lies within the member's stripe",
+  },
+  {
+    name: "a primary keeps running the iterations that it has given to its backup",
+    file: "handover/reservation.ts",
+    from: "from: limits[one.pool]! })",
+    to: "from: one.from })",
+    scenario: "fixed-crash-one",
+    agents: 5,
+    breaks: /once/,
+    trips: "the engine may begin no round that the backup may hold",
+  },
+  {
+    name: "a range stays with its sender after a transfer",
+    file: "handover/run-handover.ts",
+    from: "batches.get(to)!.push(range);",
+    to: "batches.get(to)!.push(range); add.push(range);",
+    scenario: "fixed-join",
+    agents: 5,
+    breaks: /once/,
+    trips: "each range goes to exactly one place",
+  },
+  // All agents make these errors alike, so only the comparison with what they recorded can find them.
+  {
+    name: "the numbers of a member that has missed a lower rate are used again",
+    file: "control/decisions.ts",
+    from: "untilCaughtUp(run, one, this.#missesOf(run, one))",
+    to: "this.#missesOf(run, one)",
+    scenario: "missed-pause",
+    agents: 5,
+    breaks: /never twice/,
+  },
+  {
+    name: "a higher rate applies without a quorum",
+    file: "control/decisions.ts",
+    from: "return mayRaise ?",
+    to: "return false ?",
+    scenario: "missed-raise",
+    agents: 5,
+    breaks: /never twice/,
+  },
+  {
+    name: "the stripe of a member that has missed an absence is used",
+    file: "control/misses.ts",
+    from: "absences.length === 0 ? [absences]",
+    to: "true ? [absences]",
+    scenario: "missed-absence",
+    agents: 5,
+    breaks: /never twice/,
+  },
+  {
+    name: "series that overflow are dropped instead of folded",
+    file: "../metrics/series/merge.ts",
+    from: "else folded.push(",
+    to: "else void (",
+    scenario: "crash-overflow",
+    agents: 4,
+    breaks: /same summary/,
+  },
+  {
+    name: "a merge keeps the greatest sample",
+    file: "../metrics/series/merge.ts",
+    from: "a.sample < b.sample",
+    to: "a.sample > b.sample",
+    scenario: "crash-one",
+    agents: 16,
+    breaks: /same summary/,
+  },
+  {
+    name: "a gauge keeps its earliest value",
+    file: "../metrics/series/merge.ts",
+    from: "a.atMs > b.atMs ?",
+    to: "a.atMs < b.atMs ?",
+    also: ["Math.max(a.atMs, b.atMs)", "Math.min(a.atMs, b.atMs)"],
+    scenario: "crash-one",
+    agents: 5,
+    breaks: /same summary/,
+  },
+];
+
+export function changesOf({ file, from, to, also }: Mutation): string[][] {
+  return [[file, from, to], ...(also === undefined ? [] : [[file, ...also]])];
+}
+
+/** Returns what mutant.ts prints. */
+export function runMutant({ scenario, agents = 20 }: Mutation, changes: string[][], seeds: number): string {
+  const [hook, mutant] = ["../support/mutate.ts", "mutant.ts"].map((path) =>
+    fileURLToPath(new URL(path, import.meta.url)),
+  );
+  const args = ["--import", hook, mutant, scenario, String(agents), String(seeds)];
+  const env = { ...process.env, MUTATIONS: JSON.stringify(changes) };
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", env, timeout: 120_000 });
+  return stdout + stderr;
+}
