@@ -526,8 +526,12 @@ export class Agent {
   }
 
   /** Returns the factor by which this agent stretches its timeouts because members are or just were short of CPU. */
+  slowdown(): number {
+    return this.#shell.slowdown().factor;
+  }
+
   pace(): number {
-    return this.#shell.pace();
+    return this.slowdown();
   }
 
   /** Returns the runs that this agent knows, newest first. */

@@ -1,6 +1,7 @@
 // Runs the deterministic core in a real process: passes it each input with the current time and executes its effects.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import type { TimeoutScale } from "../../core/agreement/lease/slowdown.ts";
 import { BrokenInvariant } from "../../core/assert.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";
@@ -160,8 +161,8 @@ export class Shell implements NetworkEvents {
     return relaysAmong(this.machine.members);
   }
 
-  pace(): number {
-    return this.machine.pace();
+  slowdown(): TimeoutScale {
+    return this.machine.slowdown();
   }
 
   linkUp(peer: string): void {

@@ -10,7 +10,7 @@ import { type Frame, MAX_RECEIPTS } from "../frame.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { zoningOf } from "../membership/run-stripes.ts";
-import type { Outbox } from "../outbox.ts";
+import type { Heard, Outbox } from "../outbox.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { idOf, isOpen } from "../runs/decision-record.ts";
@@ -68,14 +68,14 @@ export class Decisions {
     this.#restarted.delete(run);
   }
 
-  /** Returns true if the frame had a new receipt. */
-  hear({ receipts }: Frame, from: MemberId, nowMs: number): boolean {
+  /** Takes the receipts of a frame. New ones need work, because they must be forwarded. */
+  hear({ receipts }: Frame, from: MemberId, nowMs: number): Heard {
     const { chain } = this.#deps.membership.agreement;
-    if (receipts === undefined || !chain.remembers(from)) return false;
+    if (receipts === undefined || !chain.remembers(from)) return "routine";
     for (const receipt of receipts)
       if (this.#tracked.get(keyOf(receipt.run, receipt.decision))?.receipts.take(receipt, chain, nowMs))
         this.#hasNews = true;
-    return this.#hasNews;
+    return this.#hasNews ? "needsWork" : "routine";
   }
 
   /**

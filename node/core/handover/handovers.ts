@@ -26,7 +26,7 @@ import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../
 import type { Frame } from "../frame.ts";
 import { HANDOVER, startOf, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { Outbox } from "../outbox.ts";
+import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -93,14 +93,14 @@ export class Handovers {
     return wasIdle && done && ranges !== undefined ? null : { ...snapshot, done };
   }
 
-  /** Returns true if the frame had a handover. Former members may send one too, because that is how they leave. */
-  hear({ handover }: Frame, from: MemberId, nowMs: number): boolean {
-    if (handover === undefined) return false;
+  /** Takes the handover of a frame. Former members may send one too, because that is how they leave. */
+  hear({ handover }: Frame, from: MemberId, nowMs: number): Heard {
+    if (handover === undefined) return "routine";
     const { runs, membership } = this.#deps;
     const run = runs.get(handover.run);
     if (run !== undefined && this.#isUnderWay(run, nowMs) && membership.agreement.chain.remembers(from))
       this.#of(run).hear(from, handover, nowMs);
-    return true;
+    return "needsWork";
   }
 
   turn(nowMs: number): void {

@@ -87,7 +87,8 @@ export class Runs {
   /**
    * Returns this agent's activity, as in `PeerStatus`. It is called for every frame. A ceded run counts as activity,
    * which keeps this agent out of the other lineage: its engine has finished that run and would not generate a share of
-   * it.
+   * it. A run counts from its preparation to the end of its teardown, so that a minority that is cut off during setup
+   * cannot start it too.
    */
   activity(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
