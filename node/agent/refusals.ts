@@ -27,7 +27,7 @@ export function needsUpgrade(features: readonly string[], names: readonly string
   );
 }
 
-export function firstOf(items: readonly string[]): string {
+function firstOf(items: readonly string[]): string {
   const more = items.length - MAX_NAMED;
   return `${items.slice(0, MAX_NAMED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

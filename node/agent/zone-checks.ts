@@ -1,15 +1,13 @@
 // Tells the publisher of a plan where its zones do not fit the swarm's.
 
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
-import { ZONES_LEVEL } from "../core/summary/zones.ts";
 import { StripeWalk } from "../plan/schedule/stripe.ts";
 import { plannedVus } from "../plan/schedule/vu-ids.ts";
 import { stripesOfZones } from "../plan/schedule/zone-stripes.ts";
 import type { Plan } from "../plan/types.ts";
 import { missingZones, missingZonesText } from "../plan/zones.ts";
-import { firstOf } from "./refusals.ts";
 
-type Members = readonly { readonly name: string; readonly zone: string; readonly protocolLevel: number }[];
+type Members = readonly { readonly name: string; readonly zone: string }[];
 
 const diagnostic = (message: string): PlanDiagnostic => ({ path: "zones", line: 1, column: 1, message });
 
@@ -50,10 +48,6 @@ function ofThresholds(plan: Plan, members: Members): string[] {
   return [...selected].flatMap((zone) => {
     const needsTag = `a threshold on {zone:${zone}} has data only if the test sets that tag, because`;
     if (!zones.includes(zone)) return `${needsTag} ${missingZonesText([zone], zones)}`;
-    if (plan.zones?.every(({ name }) => name !== zone)) return `${needsTag} the zone has no weight`;
-    const older = members.filter((one) => one.zone === zone && one.protocolLevel < ZONES_LEVEL).map(({ name }) => name);
-    return older.length === 0
-      ? []
-      : `a threshold on {zone:${zone}} lacks the results of outdated agents; upgrade ${firstOf(older)}`;
+    return plan.zones?.every(({ name }) => name !== zone) ? `${needsTag} the zone has no weight` : [];
   });
 }

@@ -60,8 +60,8 @@ export interface ScenarioTotals {
   /** The phase durations of all requests that were written, indexed like PHASES. */
   readonly phases: readonly SketchData[];
   /**
-   * The started iterations whose VU time is in `Point.vuMs`. This equals `started` for constant-vus and ramping-vus,
-   * unless an agent of the first release made or forwarded a part of the sum. It is absent if 0.
+   * This equals `started` for constant-vus and ramping-vus, and is absent if 0. Only agents of the previous release read
+   * it, and without it they would not report lost VU time.
    */
   readonly meteredStarts?: number;
   /** The started iterations that had missed their time and were made up later. It is absent if 0. */

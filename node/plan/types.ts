@@ -10,7 +10,7 @@ export interface Traits {
   readonly program?: "python";
   /** The code can ask for the number of its iteration, which is unique in the swarm. */
   readonly numbersIterations?: true;
-  /** The results have k6's gauges of VUs, and fixed iterations that never started count as dropped. */
+  /** The results have k6's built-in metrics, and fixed iterations that never started count as dropped. */
   readonly countsAsK6?: true;
   /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
   readonly tagsTrafficByIteration?: true;

@@ -3,6 +3,7 @@
 
 import { EXIT } from "../common/errors.ts";
 import type { Summary, ThresholdResult } from "../core/summary-type.ts";
+import { followsK6 } from "./k6-conventions.ts";
 import { missingLoad } from "./missing-load.ts";
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
@@ -45,5 +46,5 @@ export function exitCode(summary: Summary): number {
 
 /** k6 has exit codes of its own for a script whose phase exceeds its timeout. */
 function hasTimedOut(summary: Summary, phase: "setup" | "teardown"): boolean {
-  return summary.script === true && summary[phase]?.timedOut === true;
+  return followsK6(summary) && summary[phase]?.timedOut === true;
 }

@@ -6,6 +6,7 @@ import { PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
 import { intervalS } from "./chart.ts";
 import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
+import { followsK6 } from "./k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
@@ -129,7 +130,7 @@ function missedIterations(summary: Summary): Shortfall[] {
 }
 
 function lostVuTime(summary: Summary): Shortfall[] {
-  const { vuTime, refusals, failedIterations, script, failures = [], agents } = summary;
+  const { vuTime, refusals, failedIterations, failures = [], agents } = summary;
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
@@ -146,7 +147,7 @@ function lostVuTime(summary: Summary): Shortfall[] {
   // A VU that finds no row waits, so the table is the likely cause and the agents are not.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
-  const causes = script ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
+  const causes = followsK6(summary) ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
   if (refusals?.length) return unsent(fraction, reason);
   const cause = mainCause(summary, {
     dropped: 0,

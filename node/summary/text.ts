@@ -7,6 +7,7 @@ import { clipped, packed, wrapped } from "./columns.ts";
 import { failedIterationCounts } from "./failures.ts";
 import { bytes, counted, duration, percent, perSecond, trim } from "./format.ts";
 import { adviceFor } from "./hints.ts";
+import { followsK6 } from "./k6-conventions.ts";
 import { baseName, isCustom, isOfDelivery, phaseText, protocolsOf } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
@@ -215,7 +216,7 @@ function requests(summary: Summary, style: Style): string[] {
 function execution(summary: Summary, style: Style): string[] {
   const { started, completed, dropped } = summary.iterations;
   const ofScript = summary.metrics["dropped_iterations"] as { count: number } | undefined;
-  const droppedTotal = summary.script
+  const droppedTotal = followsK6(summary)
     ? (ofScript?.count ?? 0)
     : Object.values(dropped).reduce((sum, count) => sum + count, 0);
   const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);

@@ -7,6 +7,7 @@ import { BY_SCENARIO_ONLY } from "../plan/syntax/thresholds.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { failedIterationCounts, onOneLine, withoutPrefix } from "./failures.ts";
 import { counted, duration, percent } from "./format.ts";
+import { followsK6 } from "./k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
 
@@ -91,7 +92,7 @@ function warnThresholds(summary: Summary): string[] {
 
 /** A script's selectors cannot be checked before it runs, and these metrics lack many of the tags of a request. */
 function unmeasuredSelectors(summary: Summary): string[] {
-  if (!summary.script || !hasEnded(summary) || summary.iterations.completed === 0) return [];
+  if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds
     .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
     .map(({ metric }) => metric);

@@ -278,20 +278,56 @@ describe("a tool", () => {
     assert.deepEqual(outside.map(describeImport), []);
   });
 
+  it("has a row whose parts are type-checked", () => {
+    const unchecked = CODE_FILES.filter((file) => /^node\/tools\/\w+\/row\.ts$/.test(file)).flatMap(
+      (file) => read(file).match(/\brequire\(("[^"]+")\)(?!\s+as typeof import\(\1\))/g) ?? [],
+    );
+    assert.deepEqual(unchecked, []);
+  });
+
+  const names = TOOLS.map(({ kind }) => kind).join("|");
+  const IN_STRINGS = new RegExp(`(kind [!=]==|case) "(${names})"|["'](locust|artillery)["']( in |\\])`, "g");
+  /** Matches the reading of a field, by a dot or by destructuring. A command's `values` are its flags. */
+  const readingOf = (fields: string) =>
+    new RegExp(`(?<![A-Z])\\.(${fields})\\b|[{,]\\s*(${fields})\\b(?!\\?)[^{}();]*\\}\\s*(=(?! values)|:|\\) =>)`, "g");
+  /** These files answer questions from the field `script` of a plan, its document or a summary. */
+  const READ_SCRIPT = [
+    "node/plan/script-settings.ts",
+    "node/plan/phase-limits.ts",
+    "node/plan/normalise/settings.ts",
+    "node/summary/k6-conventions.ts",
+    "node/outputs/samples/follow-samples.ts",
+  ];
+
+  function questionsIn(text: string, file = "") {
+    const lines = text.replace(/^\s*(\/\/|\/?\*).*/gm, "");
+    const code = lines.replace(/"(\\.|[^"\\\n])*"/g, '""');
+    const fields = READ_SCRIPT.includes(file) ? "locust|artillery" : "locust|artillery|script";
+    return [...(lines.match(IN_STRINGS) ?? []), ...(code.match(readingOf(fields)) ?? [])];
+  }
+
   it("is not named in a condition outside node/tools", () => {
-    const names = TOOLS.map(({ kind }) => kind).join("|");
-    const branches = [
-      new RegExp(`(kind [!=]==|case) "(${names})"`),
-      /\.(locust|artillery)\b|["'](locust|artillery)["']( in |\])/,
-      /\bplan\.script( [!=]==| &&| \? |\))/i,
-    ];
     const found = CODE_FILES.filter((file) => /^node\/(?!tools\/)/.test(file)).flatMap((file) =>
-      read(file)
-        .split("\n")
-        .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line) && branches.some((branch) => branch.test(line)))
-        .map((line) => `${file}: ${line.trim()}`),
+      questionsIn(read(file), file).map((question) => `${file}: ${question}`),
     );
     assert.deepEqual(found, []);
+  });
+
+  it("is found in a condition of any form", () => {
+    const conditions = [
+      'if (plan.kind === "k6") return;',
+      'if ("locust" in plan) return;',
+      "return plan.locust?.master;",
+      "isUsedBy: ({ locust }) => locust?.master !== undefined,",
+      "const { name, artillery: totals } = summary;",
+      "function metricsOf({ thresholds, script }: Plan) {",
+      "const {\n  script,\n  observe,\n} = plan;",
+      "const text = `${plan.script ? 1 : 2}`;",
+    ];
+    assert.deepEqual(
+      conditions.filter((line) => questionsIn(line).length === 0),
+      [],
+    );
   });
 });
 

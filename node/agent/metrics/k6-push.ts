@@ -7,6 +7,7 @@ import { BatchDecoder, type SampleBatch } from "../../metrics/samples/batch.ts";
 import { runTagsOf } from "../../metrics/samples/sample.ts";
 import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
 import { K6Series, type K6SeriesOptions } from "../../outputs/remote-write/k6-series.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Logger } from "../log.ts";
 
 /** One URL with one status takes nine series. Receivers are sized by series, so raise this only with their capacity. */
@@ -35,7 +36,7 @@ export class K6Push {
 
   take({ spec }: RunRecord, { count, bytes }: SampleBatch): void {
     const run = this.#runs.getOrInsertComputed(spec.id, () => {
-      return { gauges: new VuGauges(runTagsOf(spec.plan.script?.options)), isQuiet: false, dropped: 0 };
+      return { gauges: new VuGauges(runTagsOf(k6OptionsOf(spec.plan))), isQuiet: false, dropped: 0 };
     });
     run.isQuiet = false;
     this.#series.totals.run = spec.id;

@@ -8,6 +8,7 @@ import type { RunRecord } from "../../core/records.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { readSamplePage, type SamplePage } from "../../metrics/samples/page.ts";
+import { keepsSamples } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { SampleBuffer } from "./sample-buffer.ts";
 
@@ -65,7 +66,7 @@ export class AgentSamples {
   }
 
   areWantedFor(plan: Plan): boolean {
-    return this.listener !== null || plan.script?.samples === true;
+    return this.listener !== null || keepsSamples(plan);
   }
 
   take(run: string, batch: SampleBatch): void {
@@ -108,7 +109,8 @@ export class AgentSamples {
   }
 
   #keptOf(run: string): Kept | undefined {
-    if (!this.#runs.has(run) && this.recordOf(run)?.spec.plan.script?.samples === true) {
+    const plan = this.recordOf(run)?.spec.plan;
+    if (!this.#runs.has(run) && plan !== undefined && keepsSamples(plan)) {
       for (const id of this.#runs.keys()) if (this.recordOf(id) === undefined) this.#runs.delete(id);
       const buffer = new SampleBuffer();
       const expiry = setTimeout(() => buffer.clear(), KEEP_MS).unref();

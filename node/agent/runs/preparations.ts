@@ -7,6 +7,7 @@ import type { RunSpec } from "../../core/records.ts";
 import { networkOf } from "../../engine/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../engine/base/resources.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
+import { bundleOf } from "../../plan/script-settings.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { BlobStore } from "../files/blob-store.ts";
@@ -145,9 +146,10 @@ export class Preparations {
   }
 
   /** A script computes the names of its secrets, so one that imports `k6/secrets` gets them all, and any other none. */
-  async #secretsOfScript({ script }: Plan, files: RunInputs["files"]): Promise<Secrets> {
+  async #secretsOfScript(plan: Plan, files: RunInputs["files"]): Promise<Secrets> {
     const { secrets } = this.#options;
-    if (script === undefined || !Buffer.from(files[script.bundle]!).includes('"k6/secrets"')) return {};
+    const bundle = bundleOf(plan);
+    if (bundle === null || !Buffer.from(files[bundle]!).includes('"k6/secrets"')) return {};
     return secrets.read(await secrets.list());
   }
 }

@@ -8,6 +8,7 @@ import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
+import { customMetricsOf } from "../../plan/script-settings.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
@@ -113,7 +114,7 @@ async function search(
   const { "step-duration": durationMs } = values;
   const recoveryMs = values.recovery ?? durationMs / 2;
   const isFraction = (metric: string): boolean =>
-    (plan.script?.metrics[metric] ?? METRICS[metric as MetricName]) === "rate";
+    (customMetricsOf(plan)[metric] ?? METRICS[metric as MetricName]) === "rate";
   const stepPlan = new StepPlan(plan, document, isFraction);
   for (const threshold of stepPlan.leftOut)
     warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);

@@ -14,6 +14,7 @@ import { limitedLog } from "../../engine/threads/log.ts";
 import { standaloneContext } from "../../engine/threads/standalone-context.ts";
 import { runtimeOf } from "../../engine/threads/tools.ts";
 import { FAILURES } from "../../metrics/series/series.ts";
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { type Masking, NO_MASKING, Secrets } from "./secrets.ts";
 import { Transcript } from "./transcript.ts";
@@ -67,7 +68,7 @@ class DebugRun {
 
   async #phase(phase: Phase, title: string): Promise<void> {
     const { plan } = this.#input;
-    if (plan[phase] === undefined && plan.script?.[`${phase}TimeoutMs`] === undefined) return;
+    if (phaseTimeoutMs(plan, phase) === null) return;
     this.#transcript.beginSection(title, plan[phase] ?? []);
     await this.#inContext(0, async (context) => {
       const { outcome, data, error } = await runtimeOf(plan).runPhase!(phase, plan, context, true);

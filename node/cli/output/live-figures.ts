@@ -20,10 +20,9 @@ export function liveFigures(summary: Summary): Figure[][] {
   return [[...loadOf(summary), agentsOf(summary), ...generatorOf(summary)], failuresOf(summary), thresholdsOf(summary)];
 }
 
-/** Agents of earlier releases name no current second, and their newest interval is incomplete. */
-function latestOf({ current, series, scenarios, state }: Summary): SeriesPoint | undefined {
-  const isOlder = Object.values(scenarios).every(({ load }) => load === undefined);
-  return current ?? (isOlder || state !== "running" ? series.at(-2) : undefined);
+/** A run that has ended has no current second, and its last interval is incomplete. */
+function latestOf({ current, series, state }: Summary): SeriesPoint | undefined {
+  return current ?? (state === "running" ? undefined : series.at(-2));
 }
 
 function loadOf(summary: Summary): Figure[] {

@@ -84,7 +84,7 @@ export function failedBy(summary: Summary, messages: readonly string[], exitCode
 
 /** Writes the text summary and each requested format, even if some fail. @throws LoadswarmError OUTPUT_FAILED */
 export async function writeOutputs(whole: Summary, options: OutputOptions, io: Io): Promise<void> {
-  // Agents and files of earlier releases have no outcome.
+  // Summaries that earlier releases stored have no outcome.
   const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
   const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
   let summary = ofRun;

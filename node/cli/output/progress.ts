@@ -200,9 +200,8 @@ function conditionsOf({ noQuorum, changes = [], durationSeconds }: Summary): str
   return [...(noQuorum ? ["no quorum"] : []), ...(isAsPlanned ? [] : [changeText(change)])];
 }
 
-/** Agents of the first release send no planned length either. Their summaries lack the requests in each point too. */
-function hasEnd({ plannedSeconds, series }: Summary): boolean {
-  return plannedSeconds !== undefined || series.every(({ requests }) => requests === undefined);
+function hasEnd({ plannedSeconds }: Summary): boolean {
+  return plannedSeconds !== undefined;
 }
 
 function detailOf(summary: Summary, name: string): string {

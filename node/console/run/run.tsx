@@ -5,6 +5,7 @@ import type { Status } from "../../common/console-api.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded, isFailing } from "../../summary/exit-code.ts";
 import { causeOf } from "../../summary/failures.ts";
+import { followsK6 } from "../../summary/k6-conventions.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
 import { subjectOf } from "../../summary/subject.ts";
 import { otherWarnings, verdictOf } from "../../summary/verdict.ts";
@@ -41,7 +42,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Failures", <Failures summary={summary} />, failed],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
-    ["Logs", (summary.hasCode ?? summary.script) && <Logs run={run} />],
+    ["Logs", (summary.hasCode ?? followsK6(summary)) && <Logs run={run} />],
     ["Download", <Downloads run={run} summary={summary} />],
   ];
   const offered = views.filter(([, view]) => view !== undefined);

@@ -3,6 +3,7 @@
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals, Unready } from "../../metrics/results.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
+import { customMetricsOf } from "../../plan/script-settings.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { MemberId, StopReason } from "../records.ts";
@@ -102,11 +103,11 @@ export function merge(
 
 /** Returns the metrics that a plan has besides the built-in ones, whether or not they were recorded. */
 function declaredBy(plan: Plan): DeclaredMetrics {
-  const { script, observe } = plan;
   return new Map([
     ...requestsOf(plan).flatMap(({ step }) => Object.entries(step.records ?? {})),
-    ...(script === undefined ? [] : [...Object.entries(script.metrics), ...SCRIPT_METRICS]),
-    ...(observe === undefined ? [] : OBSERVED_METRICS),
+    ...Object.entries(customMetricsOf(plan)),
+    ...(plan.countsAsK6 ? SCRIPT_METRICS : []),
+    ...(plan.observe === undefined ? [] : OBSERVED_METRICS),
   ]);
 }
 

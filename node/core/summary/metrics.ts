@@ -11,6 +11,7 @@ import {
   SCRAPES,
 } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, RequestStep } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
@@ -74,17 +75,18 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
 }
 
 /** Returns the built-in trends, then the custom metrics, and then what each threshold with tags selects. */
-export function metricsOf({ readings }: Merged, { thresholds, script }: Plan, seconds: number): Summary["metrics"] {
+export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Summary["metrics"] {
+  const { thresholds, countsAsK6 } = plan;
   const isListed = (metric: string): boolean => {
     if (!LISTED_WITH_DATA.has(metric) || thresholds.some((one) => one.metric === metric)) return true;
     const reading = readings.read(metric);
     return reading !== null && (metric !== "dropped_iterations" || (reading as Counter).sum > 0);
   };
-  const stats = percentilesOf(script?.options["summaryTrendStats"]);
-  const names = [...BUILT_IN_TRENDS, ...(script === undefined ? [] : K6_METRICS), ...readings.customMetrics()];
+  const stats = percentilesOf(k6OptionsOf(plan)["summaryTrendStats"]);
+  const names = [...BUILT_IN_TRENDS, ...(countsAsK6 ? K6_METRICS : []), ...readings.customMetrics()];
   const selectors = [
     ...names.filter(isListed).map((metric) => ({ metric, tags: {} })),
-    ...(script === undefined ? [] : [{ metric: "http_req_duration", tags: { expected_response: "true" } }]),
+    ...(countsAsK6 ? [{ metric: "http_req_duration", tags: { expected_response: "true" } }] : []),
     ...thresholds.filter(({ tags }) => Object.keys(tags).length > 0),
   ];
   return Object.fromEntries(
@@ -92,7 +94,7 @@ export function metricsOf({ readings }: Merged, { thresholds, script }: Plan, se
       const type = readings.typeOf(selector.metric);
       const source = readings.sourceOf(selector.metric, selector.tags);
       const recorded = readings.read(source, selector.tags);
-      if (recorded === null && script?.metrics[selector.metric] === "counter")
+      if (recorded === null && customMetricsOf(plan)[selector.metric] === "counter")
         return [[selectorOf(selector), { type: "counter", count: 0, rate: 0, noData: true }]];
       const reading = recorded ?? (type && EMPTY[type]);
       if (reading === undefined && type === "gauge") return [[selectorOf(selector), UNSET_GAUGE]];

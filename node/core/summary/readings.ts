@@ -18,6 +18,7 @@ import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { BY_SCENARIO_ONLY, type DeclaredMetrics, METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
@@ -78,16 +79,11 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
 ]);
 
 /** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
-export function scenarioSeries(
-  { script }: Plan,
-  scenario: Scenario,
-  totals: ScenarioTotals,
-  isStopped: boolean,
-): Series[] {
+export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioTotals, isStopped: boolean): Series[] {
   // As in k6, the fixed iterations that a stop or an abort leaves are no samples. The ledger still has them.
-  const leavesRest = isStopped && script !== undefined && "iterations" in scenario.executor;
+  const leavesRest = isStopped && plan.countsAsK6 && "iterations" in scenario.executor;
   const left = leavesRest ? (totals.dropped[DROP_REASONS.indexOf("stopped")] ?? 0) : 0;
-  const ofScript = Object.entries(script?.options["tags"] ?? {}).map(([name, value]) => [name, String(value)]);
+  const ofScript = Object.entries(k6OptionsOf(plan)["tags"] ?? {}).map(([name, value]) => [name, String(value)]);
   const tags = reservedTags({ ...Object.fromEntries(ofScript), ...scenarioTags(scenario) });
   const values: [string, Reading][] = [
     ["iterations", counter(totals.completed)],

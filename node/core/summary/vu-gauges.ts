@@ -4,14 +4,16 @@
 import type { Interval } from "../../metrics/results.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Executor, Plan } from "../../plan/types.ts";
 import { sum } from "./sums.ts";
 
 /** As in k6, `vus` has no samples in a run that ends within a second. */
-export function vuSeries({ scenarios, script }: Plan, intervals: readonly Interval[]): Series[] {
+export function vuSeries(plan: Plan, intervals: readonly Interval[]): Series[] {
+  const { scenarios } = plan;
   const busy = intervals.flatMap(({ vus }) => vus ?? []);
   const samples = busy.length === 0 && intervals.length > 1 ? [0] : busy;
-  const written = (script?.options["scenarios"] ?? {}) as Readonly<
+  const written = (k6OptionsOf(plan)["scenarios"] ?? {}) as Readonly<
     Record<string, { preAllocatedVUs?: unknown } | null>
   >;
   const plannedAt = (atMs: number): number =>

@@ -17,9 +17,6 @@ export interface VuLedger {
 /**
  * Returns the ledger of the first `elapsedMs` of a run, or null if its plan has no VU time. Only the first `complete`
  * intervals can show a loss, because reports on the later ones may still be under way.
- *
- * Agents of the first release report no VU time, and drop it from the reports that they forward. If such reports started
- * iterations, a shortfall proves nothing. The loss is then what the other agents know that they did not run.
  */
 export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, complete: number): VuLedger | null {
   const metered = merged.scenarios.filter(({ scenario }) => hasVuTime(scenario.executor));
@@ -35,15 +32,12 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
     for (const { vus, fromMs, toMs } of vuPeriods(scenario, factors, FOREVER_MS, steadyMs, elapsedMs))
       plannedMs[LAST_INTERVAL]! += vus * (toMs - fromMs);
   }
-  const isAllMetered = metered.every(({ totals }) => totals.started <= (totals.meteredStarts ?? 0));
   const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
   for (const { index, vuMs = 0, missedVuMs = 0 } of run.spec.plan.hasLiveVus ? merged.intervals : [])
     if (index < plannedMs.length) plannedMs[index] = vuMs + missedVuMs;
   const lostMs = plannedMs.map((planned, index) => {
     if (index >= complete) return 0;
-    const interval = byIndex.get(index);
-    const shortfall = Math.max(0, Math.floor(planned) - (interval?.vuMs ?? 0));
-    return isAllMetered || interval === undefined ? shortfall : Math.min(shortfall, interval.missedVuMs ?? 0);
+    return Math.max(0, Math.floor(planned) - (byIndex.get(index)?.vuMs ?? 0));
   });
   return { plannedMs, lostMs };
 }

@@ -2,6 +2,7 @@
 
 import { createRequire } from "node:module";
 import type { SecureContext } from "node:tls";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { identityTemplates } from "../../plan/syntax/identity.ts";
 import type { Plan, ProxiedScheme, Proxies } from "../../plan/types.ts";
 import type { ConnectionOptions, ConnectionRules } from "./connection-rules.ts";
@@ -45,12 +46,9 @@ type HostCertificate = { readonly domains: readonly string[]; readonly cert: str
 type Inputs = Pick<RunInputs, "files" | "secrets">;
 
 /** Returns undefined for a plan without such settings. Settings that cannot be used give a network with a `flaw`. */
-export function networkOf(
-  { tls, proxy, proxies, hosts, script }: Settings,
-  inputs: Inputs,
-  localAddresses?: readonly string[],
-): Network | undefined {
-  const options = Object.entries(script?.options ?? {}).filter(([name]) => CONNECTION_OPTIONS.includes(name));
+export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: readonly string[]): Network | undefined {
+  const { tls, proxy, proxies, hosts } = settings;
+  const options = Object.entries(k6OptionsOf(settings)).filter(([name]) => CONNECTION_OPTIONS.includes(name));
   if (localAddresses !== undefined) {
     // A host name must resolve to an address of the same family as the source address.
     const policy = localAddresses.every((range) => range.includes(":")) ? "preferIPv6" : "preferIPv4";
@@ -68,14 +66,14 @@ export function networkOf(
       tls?.passphrase === undefined ? undefined : withSecrets(String(tls.passphrase), "tls.passphrase", inputs, String);
     const httpProxy = proxy === undefined ? null : proxyOf(proxy, inputs);
     const byScheme = proxies === undefined || proxy !== undefined ? null : serversOf(proxies, inputs);
-    const certificates = ((script?.options["certificatesByHost"] ?? []) as HostCertificate[]).map((each) => ({
+    const certificates = ((k6OptionsOf(settings)["certificatesByHost"] ?? []) as HostCertificate[]).map((each) => ({
       domains: each.domains,
       pair: { cert: pemOf("cert", each.cert, inputs), key: pemOf("key", each.key, inputs) },
     }));
     const hash = process
       .getBuiltinModule("node:crypto")
       .hash("sha256", JSON.stringify([plain, ca, cert, key, pfx, httpProxy, proxies, byScheme, options, certificates]));
-    const rules = options.length === 0 ? undefined : rulesOf(Object.fromEntries(options), script);
+    const rules = options.length === 0 ? undefined : rulesOf(Object.fromEntries(options), k6OptionsOf(settings));
     const pems =
       (ca ?? cert ?? key ?? pfx ?? rules?.tls ?? undefined) === undefined
         ? null
@@ -110,11 +108,9 @@ export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pi
 /** The clients of a script each have a network, but must take the source addresses in one turn, as in k6. */
 const rulesOfScripts = new WeakMap<object, ConnectionRules>();
 
-function rulesOf(options: ConnectionOptions, script: Plan["script"]): ConnectionRules {
+function rulesOf(options: ConnectionOptions, ofRun: object): ConnectionRules {
   const { ConnectionRules: Rules } = require("./connection-rules.ts") as typeof import("./connection-rules.ts");
-  return script === undefined
-    ? new Rules(options)
-    : rulesOfScripts.getOrInsertComputed(script, () => new Rules(options));
+  return rulesOfScripts.getOrInsertComputed(ofRun, () => new Rules(options));
 }
 
 export function pemOf(name: string, value: string | undefined, inputs: Inputs): string | undefined {

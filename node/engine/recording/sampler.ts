@@ -3,6 +3,7 @@
 import { encodeBatch, REQUEST_VALUES, type SampleBatch, seriesText } from "../../metrics/samples/batch.ts";
 import { type MetricType, pairsOf, SYSTEM_TAGS, systemTagsOf } from "../../metrics/samples/sample.ts";
 import type { Tag } from "../../metrics/series/series.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
@@ -59,7 +60,7 @@ export class Sampler {
 
   constructor(options: SamplerOptions) {
     this.#options = options;
-    this.systemTags = new Set(systemTagsOf(options.plan.script?.options));
+    this.systemTags = new Set(systemTagsOf(k6OptionsOf(options.plan)));
   }
 
   /** Takes microseconds, so callers keep the result. System tags that are turned off are left out. */

@@ -4,6 +4,7 @@
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
 import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -48,7 +49,7 @@ export class SamplingArena extends Arena {
   constructor(shape: ArenaShape, memory: ArenaMemory, options: SamplerOptions, group = "") {
     super(shape, memory);
     const sampler = new Sampler(options);
-    const common = (this.#common = Object.fromEntries(runTagsOf(options.plan.script?.options)));
+    const common = (this.#common = Object.fromEntries(runTagsOf(k6OptionsOf(options.plan))));
     this.series = new SamplingRecorder(memory.series, sampler, { ...common, group });
     this.#scenarios = options.plan.scenarios.map(({ name, tags: own, executor }) => {
       const tags = { ...common, ...own, scenario: name };

@@ -42,8 +42,8 @@ export class EngineSandbox {
   }
 
   /** Resolves when the load threads are ready, and have loaded the script if there is one. */
-  async prepare(script?: ScriptOfRun, files: RunInputs["files"] = {}): Promise<void> {
-    const { error } = await this.#ask({ kind: "prepare", id: this.#nextId++, ...(script && { script }) }, files);
+  async prepare(test?: ScriptOfRun, files: RunInputs["files"] = {}): Promise<void> {
+    const { error } = await this.#ask({ kind: "prepare", id: this.#nextId++, ...(test && { test }) }, files);
     if (error !== undefined) throw new Error(`the sandbox for the script could not be prepared: ${error}`);
   }
 

@@ -49,7 +49,7 @@ export class EngineTenant implements Tenant {
       case "clock":
         return this.#setClock(message.words);
       case "prepare":
-        return void this.#prepare(message.script).then(
+        return void this.#prepare(message.test).then(
           () => send({ kind: "done", id: message.id }),
           (error: Error) => send({ kind: "done", id: message.id, error: error.message }),
         );
@@ -87,9 +87,9 @@ export class EngineTenant implements Tenant {
     if (this.#clock.swarmOf(0) !== offsetBefore) this.#engine.wake();
   }
 
-  #prepare(script: ScriptOfRun | undefined): Promise<void> {
-    if (script === undefined) return this.#engine.prepare();
-    return this.#engine.preload(script.run, script.plan, { ...script.inputs, files: this.#host.files });
+  #prepare(test: ScriptOfRun | undefined): Promise<void> {
+    if (test === undefined) return this.#engine.prepare();
+    return this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
   }
 
   async #runPhase({ id, phase, run, plan, inputs }: Extract<ToEngine, { kind: "phase" }>): Promise<void> {

@@ -32,7 +32,7 @@ export type ToEngine =
   /** The words are a copy of the agent's `SharedClock.memory`. */
   | { readonly kind: "clock"; readonly words: BigInt64Array }
   /** Starts the load threads. With a script, they also load that. */
-  | { readonly kind: "prepare"; readonly id: number; readonly script?: ScriptOfRun }
+  | { readonly kind: "prepare"; readonly id: number; readonly test?: ScriptOfRun }
   | {
       readonly kind: "assign";
       readonly assignment: Assignment;

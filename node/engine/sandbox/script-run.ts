@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { endMs } from "../../plan/schedule/duration.ts";
 import { type Assignment, losesPositions, mergeSegments } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -168,7 +169,7 @@ export class ScriptRun {
 
   #finished({ results, assignment }: Load): void {
     this.#host.listener.onFinished?.(results.measure(assignment));
-    if (assignment.plan.script?.teardownTimeoutMs === undefined) this.#isHeld = false;
+    if (phaseTimeoutMs(assignment.plan, "teardown") === null) this.#isHeld = false;
     this.#endIfIdle();
   }
 

@@ -1,5 +1,6 @@
 // Limits the rate and the length of a run's log lines, and masks secrets in them.
 
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { LogLine, RunInputs } from "../base/resources.ts";
@@ -17,7 +18,7 @@ const TO_FILE = { burst: 2000, perSecond: 500 };
 const USUAL = { burst: MAX_LOG_BURST_LINES, perSecond: MAX_LOG_LINES_PER_SECOND };
 
 function limitsOf(plan: Plan | undefined): typeof USUAL {
-  return plan?.script?.options["consoleOutput"] === true ? TO_FILE : USUAL;
+  return k6OptionsOf(plan ?? {})["consoleOutput"] === true ? TO_FILE : USUAL;
 }
 
 /** Says which lines may be shown, and reports how many were not. */

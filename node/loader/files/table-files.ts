@@ -25,7 +25,7 @@ export interface TableFile {
 
 /**
  * Returns the document with its tables, and the files that some of them have become. A table stays in the document
- * whenever it can, because agents of the first release know no other form.
+ * whenever it can, because a run without files needs no preparation.
  * @throws LoadswarmError PLAN_INVALID
  */
 export function withTableFiles(

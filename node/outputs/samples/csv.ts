@@ -2,6 +2,7 @@
 
 import { invalidConfig } from "../../common/errors.ts";
 import { type Pairs, type SampleSeries, systemTagsOf } from "../../metrics/samples/sample.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { cached, type OutputContext, type PlannedOutput, type SampleOutput } from "./output.ts";
 import { SampleFile } from "./sample-file.ts";
 import { microsecondsOf, rfc3339 } from "./times.ts";
@@ -42,7 +43,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
       `--out csv has no time format "${format}"`,
       `Choose one of ${Object.keys(TIME_FORMATS).join(", ")}.`,
     );
-  const columns = systemTagsOf(context.plan.script?.options).filter((tag) => tag !== "vu" && tag !== "iter");
+  const columns = systemTagsOf(k6OptionsOf(context.plan)).filter((tag) => tag !== "vu" && tag !== "iter");
   return { file, open: () => csvOutput(new SampleFile(file, context), columns, TIME_FORMATS[format]!) };
 }
 

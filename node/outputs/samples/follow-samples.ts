@@ -18,6 +18,7 @@ import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { runTagsOf } from "../../metrics/samples/sample.ts";
 import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
 import { parsePlan } from "../../plan/parse.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { NamedOutput } from "./choice.ts";
 import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
@@ -98,7 +99,7 @@ function startOutputs(
       failures.push((error as Error).message);
     }
   }
-  const gauges = new VuGauges(runTagsOf(plan.script?.options), plannedVus(plan));
+  const gauges = new VuGauges(runTagsOf(k6OptionsOf(plan)), plannedVus(plan));
   const reader = new SampleReader(source.samples!, outputs, gauges, warn);
   return async (hasRunEnded) => {
     await reader.end(hasRunEnded);
@@ -112,8 +113,8 @@ function plannedVus(plan: Plan): number {
 }
 
 function withSamples<L extends LoadedPlan>(loaded: L): L {
-  const content = JSON.parse(loaded.document) as { script: object };
-  const parsed = parsePlan(JSON.stringify({ ...content, script: { ...content.script, samples: true } }));
+  const { script, ...rest } = JSON.parse(loaded.document) as { script: object };
+  const parsed = parsePlan(JSON.stringify({ ...rest, script: { ...script, samples: true } }));
   if (!parsed.ok) throw new LoadswarmError("PLAN_INVALID", parsed.faults[0]!.message, "");
   return { ...loaded, plan: parsed.plan, document: parsed.document };
 }

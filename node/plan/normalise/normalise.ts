@@ -7,6 +7,7 @@ import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
 import { readZones } from "../schema/zones.ts";
+import { k6OptionsOf } from "../script-settings.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isForever } from "../syntax/forever.ts";
@@ -105,7 +106,7 @@ export function normalise(
     ...(zones && { zones }),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
-    scenarios: settings.script?.options["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
+    scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
     data,
     ...(document["protos"] === undefined ? {} : { protos: embeddedIn(document["protos"]) ?? { nested: {} } }),
     thresholds,

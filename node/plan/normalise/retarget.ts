@@ -41,7 +41,7 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const targets = [values["target"]].flat().map((target) => valid(readTarget(target)));
   const from = targets.find(({ origin }) => isHttpTarget(origin)) ?? targets[0]!;
   const thresholds = values["thresholds"] as Record<string, unknown[]> | undefined;
-  // Older agents do not mask names, so they accept a threshold on a masked name only if the step spells it out.
+  // A step spells out a masked name that a threshold selects. Leaving that out would change a released plan's hash.
   const namesMasked = selectors.values().some(({ tags }) => names.isMasked(tags["name"] ?? ""));
   if (replacement === null && from.basePath === "" && !namesMasked) return null;
   const move = { from, to: replacement ?? from, isReplaced: replacement !== null };

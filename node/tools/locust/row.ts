@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";
 import { isLocustfile } from "./plan/file-name.ts";
+import type { LocustPlan } from "./plan/types.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -17,7 +18,10 @@ export const locust: Tool = {
     workerMiB: 65,
     vuKiB: 35,
     pool: "per-vu",
-    processes: { maxVus: 10_000, maxPerAgent: ({ locust }) => (locust!.processes === -1 ? null : locust!.processes) },
+    processes: {
+      maxVus: 10_000,
+      maxPerAgent: ({ locust }: LocustPlan) => (locust!.processes === -1 ? null : locust!.processes),
+    },
   },
   hasDocument: (document) => document["locust"] !== undefined,
   hasFile: isLocustfile,

@@ -8,12 +8,12 @@ import { compareText, tagOf } from "../../core/summary/series-table.ts";
 import { sum } from "../../core/summary/sums.ts";
 import { INTERNAL_PREFIX, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { BOUNDS, type SketchData } from "../../metrics/sketch.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { LocustPlan } from "./plan/types.ts";
 
 /** A value in a bucket is on average this much below the bucket's upper bound. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
-export function locustOf({ readings }: Merged, plan: Plan): Pick<Summary, "locust"> {
+export function locustOf({ readings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {
   if (plan.locust === undefined) return {};
   const entries = groups(readings.requests.all, ["name", "method"]).map(([[name, method], series]) => {
     const sketch = sketchOf(series, "duration");

@@ -11,13 +11,14 @@ const executor = { kind: "constant-vus", vus: 10, durationMs: 5000 };
 const RUN = runOf({ ...BASE, scenarios: [{ ...BASE.scenarios[0], executor }] }, NOW);
 
 /** Returns the report of an agent that owns five VUs and ran `running[i]` of them in second i. */
-function report(of: string, running: number[], { isMetered = true, done = true } = {}) {
+function report(of: string, running: number[], { done = true } = {}) {
   const points = running.map((vus, i) => ({
     ...point(i, vus),
-    ...(isMetered ? { vuMs: 1000 * vus, missedVuMs: 1000 * (5 - vus) } : {}),
+    vuMs: 1000 * vus,
+    missedVuMs: 1000 * (5 - vus),
   }));
   const started = running.reduce((sum, vus) => sum + vus, 0);
-  const scenario = scenarioTotals({ scheduled: started, started, ...(isMetered ? { meteredStarts: started } : {}) });
+  const scenario = scenarioTotals({ scheduled: started, started });
   return snapshot(of, 1, { done, points, totals: totals({ scenarios: [scenario] }) });
 }
 
@@ -42,12 +43,6 @@ it("a running run shows a loss only for the seconds whose reports must have arri
 
 it("a surplus in one second does not hide a loss in another", () => {
   assert.deepEqual(lostVus([report("a", [5, 10, 5, 5, 5]), report("b", [5, 5, 0, 5, 5])]), [0, 0, 5, 0, 0]);
-});
-
-it("an agent that reports no VU time causes no loss, and does not hide what another agent missed", () => {
-  const released = report("b", [5, 5, 5, 5, 5], { isMetered: false });
-  assert.deepEqual(lostVus([report("a", [5, 5, 5, 5, 5]), released]), [0, 0, 0, 0, 0]);
-  assert.deepEqual(lostVus([report("a", [5, 5, 0, 0, 5]), released]), [0, 0, 5, 5, 0]);
 });
 
 it("a plan without VU executors has no VU time, and a run that was never scaled has an empty list of changes", () => {

@@ -131,8 +131,8 @@ function defaultsOf(
   isForReport: boolean,
 ): Values {
   const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
-  // Agents of release 0.2.0 lack the key, and must still share the runs that `publish` could give them. So only
-  // `loadswarm artillery` writes it, and only where it can matter.
+  // Only `loadswarm artillery` writes the key, and only where it can matter. Agents recognise the plan of `--publish` by
+  // its hash, so a new key there would start a second run during an upgrade.
   const mayBeLoopback =
     isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";

@@ -15,6 +15,7 @@ import { INCLUDE } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
 import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
 import { LocustMain, type Started } from "./locust-main.ts";
+import type { LocustFollowOptions } from "./master.ts";
 import { MaxWait } from "./max-wait.ts";
 import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
@@ -90,7 +91,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   const maxWait = new MaxWait(minAgents ?? 1, options.expect_workers_max_wait ?? 0, io);
   return launch(destination, source, workers, io, {
     load,
-    follow: () => ({
+    follow: (): Partial<LocustFollowOptions> => ({
       ...reporter.followOptions,
       beside: (run) => maxWait.watch(run, reporter.followOptions.beside!(run)),
       locustReporter: reporter,

@@ -21,6 +21,7 @@ import { isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { originOf } from "../loader/hosts.ts";
 import { inspect, type Written } from "../loader/inspection.ts";
+import { settingsOf } from "../plan/types.ts";
 import type { Started } from "./locust-main.ts";
 import { withMaster } from "./master.ts";
 import { isComplete, type Reporter } from "./reporter.ts";
@@ -174,5 +175,5 @@ async function load({ inspection }: Started, settings: Written, values: Values, 
   const file = inspection.locustfiles;
   const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);
   const context = { options: values, env: io.env, origin: "user", log: () => {} } as const;
-  return loadedOf(await inspect(file, plan.locust!, process.cwd(), context), settings, values);
+  return loadedOf(await inspect(file, settingsOf(plan), process.cwd(), context), settings, values);
 }

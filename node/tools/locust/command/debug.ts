@@ -11,6 +11,7 @@ import { findPython } from "../../../engine/base/find-python.ts";
 import { type GuardPolicy, networksOf } from "../../../engine/base/guard.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { errorOfFault, type Fault } from "../loader/inspection.ts";
+import { settingsOf } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
 /** Locust picks tasks at random, so one would show little. */
@@ -43,7 +44,7 @@ interface Values {
 
 /** Resolves to the exit code. */
 export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values, io: Io): Promise<number> {
-  const locust = plan.locust!;
+  const locust = settingsOf(plan);
   const masking = values["show-secrets"] ? NO_MASKING : new Secrets(plan);
   const root = locust.cwd.split("/").reduce((folder, part) => (part === "." ? folder : dirname(folder)), resolve());
   const settings = { ...locust, files: locust.files.map((file) => resolve(root, file)), pythonPath: [] };

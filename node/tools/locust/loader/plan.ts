@@ -9,11 +9,9 @@ import { LIMITS } from "../../../plan/defaults.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 
-declare module "../../../loader/files/plan-file.ts" {
-  interface LoadedPlan {
-    /** What a locustfile expects of a master. The plan says so only once a command has become that master. */
-    readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
-  }
+export interface LoadedLocustfile extends LoadedPlan {
+  /** What a locustfile expects of a master. The plan says so only once a command has become that master. */
+  readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
 }
 
 const CERTIFICATE_VARIABLES = ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
@@ -47,7 +45,7 @@ export function matching(patterns: readonly string[], folder: string): string[] 
 }
 
 /** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
-export function planOf(inspection: Inspection, draft: Draft): LoadedPlan {
+export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
   const { locustfiles, pythonPath, classes, shape, master } = inspection;
   const { cwd, maxFilesBytes } = draft;
   const { include: _found, master: _decidedLater, ...written } = draft.document.locust;
@@ -76,7 +74,7 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedPlan {
 }
 
 /** Returns the warning for a run that no command follows, or null if the file needs no master. */
-export function noMasterWarning({ master }: LoadedPlan): string | null {
+export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   if (master === undefined || master.kind === "events") return null;
   return (
     `the locustfile uses ${master.names.join(", ")}, but this run has no master, so each process acts as a Locust ` +

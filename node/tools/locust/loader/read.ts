@@ -13,6 +13,7 @@ import type { Context, Reader } from "../../../loader/source.ts";
 import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { isLocustfile } from "../plan/file-name.ts";
+import { settingsOf } from "../plan/types.ts";
 import { inspect, type Written } from "./inspection.ts";
 import { type Draft, filesIn, matching, noMasterWarning, planNameOf, planOf } from "./plan.ts";
 
@@ -49,7 +50,7 @@ export const read: Reader = async (input, context) => {
     origin === "upload"
       ? filesIn(cwd)
       : [...matching(locust.include ?? [], folder), ...matching(options.include ?? [], cwd)];
-  const inspection = await inspect(files, plan.locust!, cwd, context);
+  const inspection = await inspect(files, settingsOf(plan), cwd, context);
   if (inspection.shape !== null && Object.keys(overridesOf(options, {})).some((key) => key !== "env"))
     context.warn("the file's LoadTestShape decides the number of users, so --vus and --spawn-rate may have no effect");
   const maxFilesBytes = options["max-files-size"] ?? undefined;

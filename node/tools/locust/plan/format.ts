@@ -5,6 +5,7 @@ import type { Format } from "../../../plan/format.ts";
 import { struct } from "../../../plan/syntax/schema-kit.ts";
 import { readLocust } from "./normalise.ts";
 import { LOCUST } from "./schema.ts";
+import { settingsOf } from "./types.ts";
 
 const { name, target, start, onMinority, zones, observe, files, thresholds, env, $schema } = KEYS;
 const keys = { name, target, start, onMinority, zones, locust: LOCUST, observe, files, thresholds, env, $schema };
@@ -17,6 +18,6 @@ export const format: Format = {
     settings: ["host", "users", "spawnRate", "duration", "options", "env"],
     durations: ["duration", "stopTimeout"],
     read: readLocust,
-    filesOf: (plan) => plan.locust!.files.map((file) => [file, ["locust", "file"]]),
+    filesOf: (plan) => settingsOf(plan).files.map((file) => [file, ["locust", "file"]]),
   },
 };

@@ -4,9 +4,8 @@ import { LIMITS } from "../../../plan/defaults.ts";
 import type { Path, Problem } from "../../../plan/syntax/diagnostics.ts";
 import { FOREVER, FOREVER_MS } from "../../../plan/syntax/forever.ts";
 import { formatDuration, ms } from "../../../plan/syntax/units.ts";
-import type { Plan } from "../../../plan/types.ts";
 import { executorOf, LOCUST_SCENARIO } from "./ramp.ts";
-import type { LocustSettings, UsersChange } from "./types.ts";
+import type { LocustPlan, LocustSettings, UsersChange } from "./types.ts";
 
 /** After the stop timeout, `on_stop` and the listeners of `test_stop` have this long before the process is killed. */
 const CLOSING_MS = 30_000;
@@ -27,7 +26,7 @@ type Written = Partial<
 export function readLocust(
   document: Readonly<Record<string, unknown>>,
   problems: Problem[],
-): Pick<Plan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages"> {
+): Pick<LocustPlan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages"> {
   const written = document["locust"] as Written;
   const { users = 1, spawnRate = 1, shape, duration = FOREVER } = written;
   const recorded = typeof shape === "object" ? shape : null;

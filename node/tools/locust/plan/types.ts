@@ -1,10 +1,15 @@
 // Defines the settings of a locustfile in a parsed plan.
 
-declare module "../../../plan/types.ts" {
-  interface Plan {
-    /** A plan with a locustfile has one scenario without steps, whose VUs are Locust's users. */
-    readonly locust?: LocustSettings;
-  }
+import type { Plan } from "../../../plan/types.ts";
+
+export interface LocustPlan extends Plan {
+  /** A plan with a locustfile has one scenario without steps, whose VUs are Locust's users. */
+  readonly locust?: LocustSettings;
+}
+
+/** The plan must be that of a locustfile. */
+export function settingsOf(plan: LocustPlan): LocustSettings {
+  return plan.locust!;
 }
 
 /**
@@ -15,8 +20,6 @@ declare module "../../../plan/types.ts" {
  */
 export const MASTER_KINDS = ["events", "runners", "data"] as const;
 export type MasterKind = (typeof MASTER_KINDS)[number];
-/** Agents below this protocol level cannot be workers. */
-export const MASTER_LEVEL = 3;
 
 /** From `atMs` after the start of the run, the swarm's number of Locust users moves towards `users`. */
 export interface UsersChange {

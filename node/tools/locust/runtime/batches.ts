@@ -6,6 +6,7 @@ import { maskCredentials } from "../../../engine/session/masking.ts";
 import { FAILURES, INTERNAL_PREFIX, REFUSED_HOSTS, REQUESTS, type SeriesType } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { LOCUST_SCENARIO } from "../plan/ramp.ts";
+import { settingsOf } from "../plan/types.ts";
 import type { Batch, Floats } from "./messages.ts";
 import { lastRampOf } from "./user-schedule.ts";
 
@@ -40,9 +41,9 @@ export class BatchRecorder {
   #resetAfter: number | null;
 
   constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {
-    const { thresholds, locust } = plan;
+    const { thresholds } = plan;
     this.#shown = shown;
-    this.#resetAfter = locust!.resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
+    this.#resetAfter = settingsOf(plan).resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
     this.#arena = arena;
     this.#selected = new Set(thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }

@@ -3,9 +3,9 @@
 import { executorDurationMs } from "../../../plan/schedule/duration.ts";
 import { type Factor, factorAt } from "../../../plan/schedule/scaling.ts";
 import { scaledVus, vusAt, vusWith } from "../../../plan/schedule/vu-time.ts";
-import type { Plan, RampingVusExecutor, Scenario } from "../../../plan/types.ts";
+import type { RampingVusExecutor, Scenario } from "../../../plan/types.ts";
 import { executorOf } from "../plan/ramp.ts";
-import type { UsersChange } from "../plan/types.ts";
+import type { LocustPlan, UsersChange } from "../plan/types.ts";
 import type { Layer, SwarmUsers, Target } from "./messages.ts";
 
 /** With this spawn rate, any number of users starts in one step. */
@@ -21,7 +21,7 @@ export class UserSchedule {
   #current: UsersChange | null = null;
   #layers: readonly Layer[] = [[0, null]];
 
-  constructor({ scenarios, locust }: Plan) {
+  constructor({ scenarios, locust }: LocustPlan) {
     this.#scenario = scenarios[0]!;
     this.metered = { ...this.#scenario };
     this.#isLive = locust!.shape === "live";
@@ -69,7 +69,7 @@ export class UserSchedule {
 }
 
 /** Returns the last ramp that is completed, after which Locust resets its statistics for the last time, or null. */
-export function lastRampOf({ scenarios, locust }: Plan): UsersChange | null {
+export function lastRampOf({ scenarios, locust }: LocustPlan): UsersChange | null {
   const executor = scenarios[0]!.executor as RampingVusExecutor;
   const endMs = executorDurationMs(executor);
   const isCompleted = ({ atMs, users }: UsersChange, i: number, all: readonly UsersChange[]): boolean =>

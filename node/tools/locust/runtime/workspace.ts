@@ -8,6 +8,7 @@ import type { RunInputs } from "../../../engine/base/resources.ts";
 import { copyOf } from "../../../engine/child/process.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { LocustSettings } from "../plan/types.ts";
+import { settingsOf, type LocustPlan } from "../plan/types.ts";
 
 /**
  * A worker of Locust has the variables of its machine. These say how that machine reaches the network and whom it
@@ -26,7 +27,7 @@ export interface Workspace {
 }
 
 export function createWorkspace(plan: Plan, files: RunInputs["files"], python: PythonSettings): Workspace {
-  const locust = plan.locust!;
+  const locust = settingsOf(plan);
   const own = python.isLocal ? rootOfOriginals(plan) : null;
   const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };
   const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
@@ -45,7 +46,7 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
 }
 
 /** Returns the folder around the working directory that has the plan's locustfiles, or null, as for an upload. */
-function rootOfOriginals({ locust, files }: Plan): string | null {
+function rootOfOriginals({ locust, files }: LocustPlan): string | null {
   const root = resolve(relative(join("/", locust!.cwd), "/"));
   const isOriginal = (name: string): boolean =>
     createHash("sha256")

@@ -1,5 +1,5 @@
 // Holds the code that lets a generator wait. The generator yields a marker where a call has blocked, and its `next`
-// then blocks in turn. The code is a part of the bundle, so that agents of earlier releases can run it.
+// then blocks in turn. The code is a part of the bundle, because agents of the previous release do not have it.
 
 /** Returns declarations without a line break. `$` is the VU's `Support`. */
 export function generatorHelpers($: string): string {

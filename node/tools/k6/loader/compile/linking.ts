@@ -122,7 +122,7 @@ export class LinkingRewriter {
     if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
     if (this.#guards.has(node)) edits.wrap(node, `(${$}.${this.#guards.get(node)}, `, ")");
     if (this.#listed.has(node)) {
-      // Agents of earlier releases lack the method, and run all scripts correctly that list no response.
+      // Every agent has the method. The fallback stays because this text is part of the plan's hash.
       this.#declarations.add(`const ${$}listed = ${$}.listed ?? ((value) => value);`);
       edits.wrap(node, `${$}listed((`, "))");
     }

@@ -78,7 +78,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
 
 const RESPONSE_TAGS = "status expected_response error error_code proto tls_version ocsp_status ip".split(" ");
 
-/** Agents of release 0.2.0 would record nothing for such a selector, and it would be judged without their share. */
+/** Returns true if the previous release names such a selector in `levelTwo`. */
 function needsLevelTwo(selector: string, options: Readonly<Entries>, scenarios: Entries): boolean {
   const read = readSelector(selector, { isKnown: () => true });
   if (!read.ok) return false;

@@ -1,0 +1,25 @@
+// Answers the questions whose answers a script's init code has put into the plan. They can be asked of any plan.
+
+import type { Plan, ScriptSettings } from "./types.ts";
+
+type Settings = Pick<Plan, "script">;
+
+/** Returns the options that are kept under k6's names, such as `tags` or `dns`. Without any, the object is new. */
+export function k6OptionsOf({ script }: Settings): ScriptSettings["options"] {
+  return script?.options ?? {};
+}
+
+/** Returns the types of the metrics that the user's code declares. */
+export function customMetricsOf({ script }: Settings): ScriptSettings["metrics"] {
+  return script?.metrics ?? {};
+}
+
+/** Returns true if the agents keep every sample for the command that follows the run. */
+export function keepsSamples({ script }: Settings): boolean {
+  return script?.samples === true;
+}
+
+/** Returns the key in `Plan.files` of the compiled code, or null if there is none. */
+export function bundleOf({ script }: Settings): string | null {
+  return script?.bundle ?? null;
+}
