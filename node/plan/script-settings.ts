@@ -4,7 +4,7 @@ import type { Plan, ScriptSettings } from "./types.ts";
 
 type Settings = Pick<Plan, "script">;
 
-/** Returns the options that are kept under k6's names, such as `tags` or `dns`. Without any, the object is new. */
+/** Returns the options that are kept under k6's names, such as `tags` or `dns`. */
 export function k6OptionsOf({ script }: Settings): ScriptSettings["options"] {
   return script?.options ?? {};
 }

@@ -289,7 +289,7 @@ describe("a tool", () => {
   const IN_STRINGS = new RegExp(`(kind [!=]==|case) "(${names})"|["'](locust|artillery)["']( in |\\])`, "g");
   /** Matches the reading of a field, by a dot or by destructuring. A command's `values` are its flags. */
   const readingOf = (fields: string) =>
-    new RegExp(`(?<![A-Z])\\.(${fields})\\b|[{,]\\s*(${fields})\\b(?!\\?)[^{}();]*\\}\\s*(=(?! values)|:|\\) =>)`, "g");
+    new RegExp(`\\.(${fields})\\b|[{,]\\s*(${fields})\\b(?!\\?)[^{}();]*\\}\\s*(=(?! values)|:|\\) =>)`, "g");
   /** These files answer questions from the field `script` of a plan, its document or a summary. */
   const READ_SCRIPT = [
     "node/plan/script-settings.ts",

@@ -10,7 +10,7 @@ import { addCount, sum } from "./sums.ts";
 export const MAX_FAILURES = 100;
 
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */
-export function failuresOf(merged: Merged, _hasCode = false): Failure[] {
+export function failuresOf(merged: Merged): Failure[] {
   const all = byCause(merged).sort(byFrequency);
   const rest = new Map<string, number>();
   for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);

@@ -6,6 +6,7 @@ import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
+import { assert } from "../assert.ts";
 import type { MemberId, StopReason } from "../records.ts";
 import { type Delivery, deliveryOf } from "./delivery.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
@@ -62,6 +63,8 @@ export function merge(
   rest = NOTHING_ADDED_UP,
   stopReason: StopReason | null = null,
 ): Merged {
+  const counted = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
+  assert(counted.size === rest.reported.size + snapshots.length, "no member counts twice in a merge");
   const isStopped = stopReason === "stopped" || stopReason === "aborted";
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals({ scenarios: 1, steps: 0, checks: 0 }).scenarios;

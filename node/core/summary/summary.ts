@@ -147,7 +147,7 @@ export function summarise(
     ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged, plan.hasCode),
+    failures: failuresOf(merged),
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
     thresholds,

@@ -108,9 +108,11 @@ export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pi
 /** The clients of a script each have a network, but must take the source addresses in one turn, as in k6. */
 const rulesOfScripts = new WeakMap<object, ConnectionRules>();
 
-function rulesOf(options: ConnectionOptions, ofRun: object): ConnectionRules {
+function rulesOf(options: ConnectionOptions, ofScript: object): ConnectionRules {
   const { ConnectionRules: Rules } = require("./connection-rules.ts") as typeof import("./connection-rules.ts");
-  return rulesOfScripts.getOrInsertComputed(ofRun, () => new Rules(options));
+  // The source addresses of a flow belong to one scenario, so only the rules of a script are shared.
+  if (Object.keys(ofScript).length === 0) return new Rules(options);
+  return rulesOfScripts.getOrInsertComputed(ofScript, () => new Rules(options));
 }
 
 export function pemOf(name: string, value: string | undefined, inputs: Inputs): string | undefined {

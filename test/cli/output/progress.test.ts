@@ -39,7 +39,7 @@ async function terminal(rows: number) {
   return { io, progress: await startProgress(stream, io) };
 }
 
-const summary = fullSummary({ state: "running" });
+const summary = fullSummary({ state: "running", plannedSeconds: 150, current: fullSummary().series.at(-2) });
 const [scenario] = Object.values(summary.scenarios);
 const three = { ...summary, scenarios: { first: scenario!, second: scenario!, third: scenario! } };
 
@@ -114,6 +114,7 @@ it("the live view shows trouble, in colour only on a terminal without NO_COLOR",
   const troubled = fullSummary({
     state: "running",
     series: [point, { ...point, t: 1, started: 2 }],
+    current: point,
     agents: { planned: 3, reported: 2, lost: 1, coverage: 1 },
     requests: { ...summary.requests, total: 40, failed: 40 },
     failures: [{ name: "pay {bar}", status: 422, kind: "status", reason: "Unprocessable Content", count: 40 }],
