@@ -16,6 +16,7 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v4
         with: { node-version: 22, cache: npm }
+      - run: npm run check
       - run: npm test
       - run: npm run demo
       - run: npm run docs:build
