@@ -14,8 +14,6 @@ import { countOf, type Reading, type Readings, sketchOf, zoneKeyOf } from "./rea
 import { compareText } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-export const ZONES_LEVEL = 3;
-
 const COUNTS = ["count", "failed", "unanswered"] as const;
 const TRENDS = ["duration", "latency", "waiting"] as const;
 const EMPTY_ZONE = `${INTERNAL_PREFIX}empty`;
