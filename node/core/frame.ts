@@ -112,7 +112,7 @@ export interface HeartbeatTerms {
 }
 
 /**
- * A heartbeat round lists the members that sent a heartbeat in one window, under the same view and with the same set of
+ * This message lists the members that sent a heartbeat in one window, under the same view and with the same set of
  * excluded members and the same terms.
  */
 export interface Heartbeat extends HeartbeatTerms {

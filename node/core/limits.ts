@@ -8,7 +8,7 @@ export const WINDOW_MS = 500;
 export const LEASE_STEP_MS = 100;
 
 /**
- * An agent may generate load for this many windows after it saw a majority in a heartbeat round. An isolated agent then
+ * An agent may generate load for this many windows after it saw the heartbeats of a majority. An isolated agent then
  * stops, and the other members must wait as long before they take over a silent member's share. A shorter lease
  * recovers sooner but stops load needlessly more often when the network or the machines stall. With ten windows,
  * takeover in large swarms can take 7.2 s.
@@ -74,7 +74,7 @@ export const UNSTABLE_MS = 400;
 /**
  * While the requested view keeps changing, one member may open a ballot in the first window and twice as many in each
  * following window. After this many windows, counted from the first request, the cycle restarts with one member. A
- * larger value wastes fewer rounds when the chosen members are gone, and more when their ballots compete.
+ * larger value wastes fewer windows when the chosen members are gone, and more when their ballots compete.
  */
 export const OPENING_ROUNDS = 4;
 /**
@@ -164,7 +164,7 @@ export const SLOWDOWN = {
 } as const;
 
 /**
- * A member that is missing from this many heartbeat rounds (more in a large swarm) does not count as an observer. A
+ * A member that sends no heartbeat for this many windows (more in a large swarm) does not count as an observer. A
  * smaller value mistakes live members for lost ones.
  */
 export const PRESENCE_WINDOWS = 2;
@@ -239,8 +239,8 @@ export const IDLE_MAJORITY_WINDOWS = 20;
 /** An agent keeps this many views, the newest and its predecessors, so that members that are behind can catch up. */
 export const CHAIN_KEPT = 10;
 /**
- * An agent keeps the heartbeat rounds of this many past windows, enough for the longest lease plus a late frame.
- * Discarded rounds are not forwarded, so the value must also cover the time that a majority takes to spread in idle
+ * An agent keeps the heartbeats of this many past windows, enough for the longest lease plus a late frame.
+ * Discarded ones are not forwarded, so the value must also cover the time that a majority takes to spread in idle
  * mode.
  */
 export const HEARTBEATS_KEPT = Math.max(LEASE_WINDOWS + 6, IDLE_MAJORITY_WINDOWS);

@@ -1,5 +1,7 @@
-// Implements the swarm protocol as a deterministic state machine. It takes an event and the current time, and returns
-// effects. It uses no clock, I/O or randomness.
+// Implements the swarm protocol as a deterministic state machine. It uses no clock, I/O or randomness.
+//
+// `handle` passes an event to the part that it concerns, does in `#turn` whatever is due by then, and returns the effects
+// that the parts have put into the outbox. The last effect may ask for a wake-up, which is the only timer.
 
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";

@@ -1,10 +1,17 @@
-// This file holds one agent's state in one lineage: the agreed view, this agent's lease and its share of the load.
-// The protocol is specified in docs/internals/membership.md. The simulator in sim/ tests it under failures.
+// Holds one agent's state in one lineage, and connects its parts. docs/internals/membership.md explains them by example.
+//
+//   failure-detector/  turns silence and closed links into suspicions, and suspicions into the excluded members.
+//   consensus/         votes on the next view, which drops the excluded members and admits those that ask to join.
+//   lease/             counts heartbeats, to say until when this agent may send load and when another's stripe is free.
+//
+// Input is only recorded, and `turn` draws the conclusions. A wrong suspicion costs a view but never causes too much
+// load, because that depends on the lease and the ballots alone. Try any change on the simulator in sim/.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
+import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
-import { LEASE_WINDOWS, MUTE_WINDOWS, windowOf } from "../limits.ts";
+import { LEASE_WINDOWS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
@@ -135,7 +142,7 @@ export class Agreement {
 
   /** Returns the members whose heartbeats have lately said that they are short of CPU. */
   shortOfCpu(nowMs: number): MemberId[] {
-    return listed(this.#liveness.shortOfCpu(windowOf(nowMs))).map((position) => this.view.ids[position]!);
+    return listed(this.#liveness.shortOfCpu(windowOf(nowMs))).map((position) => this.view.memberAt(position).id);
   }
 
   /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
@@ -153,7 +160,7 @@ export class Agreement {
 
   /**
    * Works like `hasLease`, but also accepts an older majority in idle mode, where heartbeats are rare and take several
-   * rounds to cross the swarm.
+   * windows to cross the swarm.
    */
   seesMajority(nowMs: number): boolean {
     return this.hasLease(nowMs) || (this.idleMode.isIdle(nowMs) && this.hearsMajority(nowMs));
@@ -178,7 +185,7 @@ export class Agreement {
     if (!this.#expectsHeartbeats(nowMs)) return [];
     return listed(this.#liveness.overdue(windowOf(nowMs), this.#expectsSinceWindow()))
       .filter((position) => position !== this.#position)
-      .map((position) => this.view.members[position]!.id);
+      .map((position) => this.view.memberAt(position).id);
   }
 
   /** A failure ends idle mode, and an agent that is never admitted founds a lineage, so neither hides a loss for long. */
@@ -197,10 +204,12 @@ export class Agreement {
   leaseUntilMs(nowMs: number): number {
     if (!this.isMember() && this.widthAt(nowMs) === 0) return Number.NEGATIVE_INFINITY;
     if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
-    return Math.max(
+    const untilMs = Math.max(
       this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs()),
       this.#lease.longUntilMs(nowMs, this.slowdown),
     );
+    assert(untilMs <= startOf(this.majorityWindow + LEASE_WINDOWS + 1), "a lease never outlasts what a quorum granted");
+    return untilMs;
   }
 
   /** Returns the width of this agent's stripe at the given swarm time, or 0 if it has no share. */
@@ -462,13 +471,15 @@ export class Agreement {
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
       this.#ballots.lock(window);
       const commit = this.#ballots.committed();
-      if (commit === null || !this.#adopt(commit, nowMs)) return;
+      if (commit === null) return;
+      this.#adopt(commit, nowMs);
+      assert(this.view.number === commit.number, "a commit that this agent makes is valid and has a quorum");
     }
   }
 
-  #adopt(commit: Commit, nowMs: number): boolean {
+  #adopt(commit: Commit, nowMs: number): void {
     const before = this.view;
-    if (!this.chain.adopt(commit)) return false;
+    if (!this.chain.adopt(commit)) return;
     const { view } = this;
     this.#commits.push(commit);
     this.#adopted.push({ view, before });
@@ -488,13 +499,12 @@ export class Agreement {
     // A heartbeat for a past window would claim that the view was adopted earlier than it was. If the window has
     // changed since the last turn, the next turn sends the heartbeat.
     if (this.#window === windowOf(nowMs)) this.#sendHeartbeat();
-    return true;
   }
 
   #watchNeighbours(nowMs: number): void {
     const watched = this.#position < 0 ? [] : this.view.neighboursOf(this.#position);
     this.#failureDetector.watch(
-      watched.map((one) => this.view.members[one]!.id),
+      watched.map((one) => this.view.memberAt(one).id),
       nowMs,
     );
   }

@@ -1,7 +1,8 @@
 // Maintains swarm time, which is the agent's monotonic clock plus an offset learned from its neighbours.
 //
 // An exchange of four timestamps (NTP, RFC 5905 section 8) gives a neighbour's offset to within half the round trip,
-// that is, an interval. The true offset is taken to lie where most of these intervals overlap (Marzullo 1984). A jump
+// that is, an interval. The true offset is taken to lie where most of these intervals overlap (Marzullo 1984).
+// A median of the offsets would follow the slow exchanges. A jump
 // of the wall clock has no effect.
 
 import type { Echo } from "../frame.ts";

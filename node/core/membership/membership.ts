@@ -1,8 +1,11 @@
-// Manages an agent's membership: founding or following a lineage, joining, leaving, and applying agreed views to the
-// member records.
+// Founds or follows a lineage, joins and leaves it, and applies its agreed views to the member records.
+//
+// A lineage is a sequence of views that began with one founder. Each agent starts as the founder of its own, and follows
+// an older or a busy one when it meets it. Its record asks to join, and it is a member once a view lists it.
 
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
+import { assert } from "../assert.ts";
 import type { Chain as ChainData, Frame, Lineage, PeerStatus } from "../frame.ts";
 import { DISSOLVE_MS, startOf, windowOf } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
@@ -69,7 +72,9 @@ export class Membership {
   }
 
   own(): MemberRecord {
-    return this.members.get(this.#self)!;
+    const own = this.members.get(this.#self);
+    assert(own !== undefined, "an agent keeps its own record");
+    return own;
   }
 
   /** Returns true if no remembered view lists this agent, so that its peers accept nothing from it but its record. */

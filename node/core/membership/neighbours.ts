@@ -86,7 +86,7 @@ export class Neighbours {
       neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Unreachable neighbours are still dialled, because a firewall may be blocking all of them.
     const agreed =
-      position < 0 ? this.#contacts(view) : view.neighboursOf(position).map((one) => view.members[one]!.id);
+      position < 0 ? this.#contacts(view) : view.neighboursOf(position).map((one) => view.memberAt(one).id);
     const isUnreachable = (id: MemberId) => this.#unreachable.has(id);
     if (agreed.some(isUnreachable))
       return [...new Set([...agreed, ...among(view.ids.filter((id) => !isUnreachable(id)))])];

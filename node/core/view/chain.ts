@@ -1,5 +1,6 @@
 // The chain holds the most recent views of one lineage, together with the commits that prove that each was agreed.
 
+import { assert } from "../assert.ts";
 import type { Chain as ChainData, Commit } from "../frame.ts";
 import { CHAIN_KEPT, ONE_LOSS_WINDOWS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
@@ -15,8 +16,9 @@ export class Chain {
     this.#views = [base];
   }
 
-  /** Rebuilds a chain from received data. Returns null if any commit is invalid. */
+  /** Rebuilds a chain from received data. Returns null if its first view is empty or any commit is invalid. */
   static of(data: ChainData): Chain | null {
+    if (data.base.members.length === 0) return null;
     const chain = new Chain(AgreedView.of(data.base));
     return data.commits.every((commit) => chain.adopt(commit)) ? chain : null;
   }
@@ -78,7 +80,10 @@ export class Chain {
     const { number, locks, change } = commit;
     if (number !== current.number + 1 || !current.isApplicable(change)) return false;
     if (!fits(locks, current.size) || !current.isQuorum(locks)) return false;
-    this.#views.push(current.after(change));
+    current.assertQuorum(locks);
+    const next = current.after(change);
+    assert(next.number === number && next.fromWindow >= current.fromWindow, "views only go forward");
+    this.#views.push(next);
     this.#commits.push(commit);
     if (this.#views.length > CHAIN_KEPT) {
       this.#views.shift();

@@ -1,10 +1,11 @@
 // This file wraps an agreed view and derives its shares, its quorums and the observers of each member.
 
-import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { CIRCLE, cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { assert } from "../assert.ts";
 import type { Bitset, View, ViewChange, ViewMember } from "../frame.ts";
 import { RINGS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
-import { count, has } from "./bitset.ts";
+import { complement, count, has } from "./bitset.ts";
 import { hash32 } from "./rings.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
@@ -91,9 +92,16 @@ export class AgreedView {
     return this.members[this.positionOf(id)];
   }
 
+  /** `position` must be a member's, so one that came from a peer has to be validated first. */
+  memberAt(position: number): ViewMember {
+    const member = this.members[position];
+    assert(member !== undefined, "a position belongs to a member of its view");
+    return member;
+  }
+
   /** Returns the stripe of arrivals that the member owns. A non-member gets an empty stripe. */
   stripeOf(id: MemberId): Stripe {
-    this.#stripes ??= cut(this.members.map((member) => member.weight));
+    this.#stripes ??= stripesOf(this.members);
     return this.#stripes[this.positionOf(id)] ?? EMPTY_STRIPE;
   }
 
@@ -104,6 +112,12 @@ export class AgreedView {
   isQuorum(set: Bitset): boolean {
     const doubled = 2 * count(set);
     return doubled > this.size || (doubled === this.size && has(set, 0));
+  }
+
+  /** Checks a set on which a decision rests. If the other members were a quorum too, they could decide the opposite. */
+  assertQuorum(set: Bitset): void {
+    assert(this.isQuorum(set), "a decision has a quorum");
+    assert(!this.isQuorum(complement(set, this.size)), "any two quorums share a member");
   }
 
   /**
@@ -157,6 +171,13 @@ export class AgreedView {
 }
 
 const interned = new WeakMap<View, AgreedView>();
+
+function stripesOf(members: readonly ViewMember[]): Stripe[] {
+  const stripes = cut(members.map(({ weight }) => weight));
+  const end = stripes.reduce((at, { low, width }) => (low === at && width >= 0 ? at + width : Number.NaN), 0);
+  assert(end === CIRCLE, "the stripes of a view tile the circle");
+  return stripes;
+}
 
 function neighboursInRings(ids: readonly MemberId[]): number[][] {
   const found = ids.map(() => new Set<number>());

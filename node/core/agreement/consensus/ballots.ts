@@ -1,6 +1,10 @@
-// Members agree on the next view with a leaderless variant of Paxos. A quorum of votes lets members lock a proposal,
-// and a quorum of locks commits it.
+// Members agree on the next view with a leaderless variant of Paxos. A ballot is numbered by the window in which it opened.
+//
+// A vote is Paxos's promise: the member takes no further part in lower ballots. A member that sees a quorum of votes
+// locks the proposal, which is Paxos's accept, and a quorum of locks commits it. Votes and locks are gossiped as bitmaps.
+// Any two quorums share a member, so a later quorum of votes includes one that has locked, and votes for the same change.
 
+import { assert } from "../../assert.ts";
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
 import {
@@ -66,6 +70,8 @@ export class Ballots {
   readonly #byKey = new Map<string, Map<number, Proposal>>();
   #updates: Proposal[] = [];
   #vote: Proposal | null = null;
+  /** Assertions rest on this record of the agent's last lock, because a peer could forge its bit in `locks`. */
+  #lock: Proposal | null = null;
   /** This agent casts no further vote in a ballot with this number or a lower one. */
   #floor = Number.NEGATIVE_INFINITY;
   /** These are the window of this agent's last vote or lock, and the window in which it may retry the same change. */
@@ -119,26 +125,33 @@ export class Ballots {
     if (this.#self < 0) return;
     // Safety rule: after this agent learns of a lock, it votes only for the change of the highest known lock.
     const locked = this.#highestLock();
-    if (locked === null && wanted === null) return;
-    if (!this.#mayVote(window, locked?.change ?? wanted!, absent)) return;
+    const own = locked?.change ?? wanted;
+    if (own === null || !this.#mayVote(window, own, absent)) return;
     const isEligible = (change: ViewChange) => (locked === null ? isAcceptable(change) : keyOf(change) === locked.key);
     const open = [...this.#proposals]
       .filter(({ ballot, change }) => ballot > this.#floor && this.#isFresh(ballot, window) && isEligible(change))
       .sort((a, b) => count(b.votes) - count(a.votes) || b.ballot - a.ballot || (a.key < b.key ? -1 : 1));
-    const own = locked?.change ?? wanted!;
     // Any member may open a ballot for a locked change, because all members propose the same one and cannot split the
     // vote.
     const opens = (mayOpen || locked !== null) && window > this.#floor;
     const choice = open[0] ?? (opens ? this.#proposal(window, own) : null);
     if (choice === null) return;
+    assert(choice.ballot > this.#floor, "a member votes once in a ballot, and never in a lower one");
+    const isKept = this.#lock === null || (choice.key === locked?.key && locked.ballot >= this.#lock.ballot);
+    assert(isKept, "a member that has locked a change votes for another only after a higher lock");
     insert(choice.votes, this.#self);
-    this.#markUnsent(choice);
     const isRetry = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
     this.#timeoutWindows = isRetry ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
+    this.#promise(choice, window);
+  }
+
+  #promise(proposal: Proposal, window: number): void {
+    assert(proposal.ballot >= this.#floor, "a member keeps its promise to take no part in a lower ballot");
+    this.#floor = proposal.ballot;
+    this.#vote = proposal;
     this.#votedWindow = window;
     this.#retryWindow = window + this.#scaled(this.#timeoutWindows);
-    this.#vote = choice;
-    this.#floor = choice.ballot;
+    this.#markUnsent(proposal);
   }
 
   /**
@@ -152,13 +165,11 @@ export class Ballots {
       if (proposal.ballot < this.#floor || window >= boundFrom(proposal.ballot) || has(proposal.locks, this.#self))
         continue;
       if (!this.#view.isQuorum(proposal.votes)) continue;
+      this.#view.assertQuorum(proposal.votes);
       insert(proposal.locks, this.#self);
       proposal.isLocked = true;
-      this.#floor = proposal.ballot;
-      this.#vote = proposal;
-      this.#votedWindow = window;
-      this.#retryWindow = window + this.#scaled(this.#timeoutWindows);
-      this.#markUnsent(proposal);
+      this.#lock = proposal;
+      this.#promise(proposal, window);
     }
   }
 
@@ -302,7 +313,8 @@ export class Ballots {
   #forget(proposal: Proposal): void {
     this.#proposals.delete(proposal);
     if (proposal.isUnsent) this.#updates = this.#updates.filter((one) => one !== proposal);
-    const same = this.#byKey.get(proposal.key)!;
+    const same = this.#byKey.get(proposal.key);
+    assert(same !== undefined, "every proposal is indexed by its change");
     if (same.size === 1) this.#byKey.delete(proposal.key);
     else same.delete(proposal.ballot);
   }

@@ -86,7 +86,7 @@ export function isAcceptable(
   const gone = new Set(change.removed);
   if (listed(excluded).some((position) => !gone.has(position))) return false;
   const hasReason = (position: number) => {
-    const { id } = view.members[position]!;
+    const { id } = view.memberAt(position);
     return has(excluded, position) || requests.isLeaving(id) || suspicions.isSuspected(id);
   };
   return change.removed.every(hasReason) && change.added.every((joiner) => requests.wantsIn(joiner));

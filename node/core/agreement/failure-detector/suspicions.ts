@@ -61,8 +61,8 @@ export class Suspicions {
     if (view === undefined) return false;
     const newestVersion = this.#versions.note(suspicion, view);
     if (newestVersion === suspicion.version || newestVersion === Number.POSITIVE_INFINITY) return false;
-    const target = view.members[suspicion.target]!;
-    const observer = view.members[suspicion.observer]!;
+    const target = view.memberAt(suspicion.target);
+    const observer = view.memberAt(suspicion.observer);
     const known = this.#suspected.get(target.id)?.entries.get(observer.id);
     if (known !== undefined && known.suspicion.version >= suspicion.version) {
       this.#versions.note({ ...suspicion, version: known.suspicion.version }, view);
@@ -214,9 +214,9 @@ export class Suspicions {
     const before = this.#unrefuted.size;
     if (before === 0) return false;
     const senders = recentSenders();
-    const { members } = this.#chain.current;
+    const { current } = this.#chain;
     for (const suspected of this.#unrefuted) {
-      if (has(senders, suspected.position) && !isSuspectedClosed(suspected, members[suspected.position]!))
+      if (has(senders, suspected.position) && !isSuspectedClosed(suspected, current.memberAt(suspected.position)))
         this.#unrefuted.delete(suspected);
     }
     if (this.#unrefuted.size === before) return false;
@@ -330,7 +330,7 @@ export class Suspicions {
     const views = this.#isViewOld ? [current] : [current, ...this.#chain.justBefore()];
     for (let position = 0; position < current.size; position++) {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
-      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting)))
+      if (views.some((view) => isUnobserved(view, view.positionOf(current.memberAt(position).id), current, counting)))
         insert(excluded, position);
     }
   }
@@ -356,7 +356,7 @@ export class Suspicions {
 
   #tallies({ entries, position }: Suspect): Tally[] {
     const { current } = this.#chain;
-    const member = current.members[position]!;
+    const member = current.memberAt(position);
     const isSuspecting = (observer: MemberId) => suspects(entries.get(observer), member);
     const found = [tally(current, position, current, isSuspecting)];
     for (const view of this.#chain.justBefore()) {

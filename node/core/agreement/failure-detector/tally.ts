@@ -30,7 +30,7 @@ export function tally(
   const currentPositions = view === current ? null : view.positionsIn(current);
   let suspectingBits = 0;
   observers.forEach((one, i) => {
-    if (isSuspecting(view.members[one]!.id)) suspectingBits |= 1 << i;
+    if (isSuspecting(view.memberAt(one).id)) suspectingBits |= 1 << i;
   });
   return {
     positions: currentPositions === null ? observers : observers.map((one) => currentPositions[one]!),

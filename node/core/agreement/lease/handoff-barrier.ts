@@ -1,5 +1,6 @@
-// This file enforces release before takeover. A member may use a part of the circle only after every member that had it in
-// an older view has acknowledged a newer view or has certainly lost its lease.
+// Decides when a part of the circle is free. A member may use it only after every member that had it in an older view has
+// acknowledged a newer view or has certainly lost its lease. Silence proves neither. A lease is certainly lost once,
+// for its whole length, so many members have excluded its holder or left its view that the others are no quorum.
 
 import { LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";

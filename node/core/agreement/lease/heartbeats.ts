@@ -1,6 +1,7 @@
-// This file stores heartbeat rounds. In every window each member sets its bit in a gossiped bitmap, and an agent that
+// This file stores heartbeats. In every window each member sets its bit in a gossiped bitmap, and an agent that
 // sees the bits of a majority holds a lease.
 
+import { assert } from "../../assert.ts";
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Bitset, Heartbeat, HeartbeatTerms } from "../../frame.ts";
 import { FRAME_LISTS, MAX_GROUPS_PER_WINDOW, HEARTBEATS_KEPT } from "../../limits.ts";
@@ -219,7 +220,8 @@ export class Heartbeats {
   }
 
   #changed(group: HeartbeatGroup): void {
-    const window = this.#window(group.window)!;
+    const window = this.#window(group.window);
+    assert(window !== undefined, "heartbeats are added only to windows that are kept");
     const known = group.count;
     group.count = count(group.present);
     window.count += group.count - known;

@@ -1,5 +1,10 @@
-// The lease determines until when this agent may offer load, based on the newest window in which it saw a majority.
+// The lease says until when this agent may send load. It counts from the newest window with heartbeats of a quorum.
+//
+// Other members never see it. They compute when it must have ended (handoff-barrier.ts), and then take over its stripe. So
+// a lease may always end earlier than they assume, but never later. It lasts `LEASE_WINDOWS`, or `SHORT_LEASE_WINDOWS`
+// while links seem to fail. A long lease, granted during a slowdown, is one that failing links do not shorten.
 
+import { assert } from "../../assert.ts";
 import {
   LEASE_RENEWAL_MS,
   LEASE_WINDOWS,
@@ -82,11 +87,14 @@ export class Lease {
    * `LEASE_RENEWAL_MS` away, and it assumes that short-lease mode begins at `degradedFromMs`.
    */
   renewedUntilMs(window: number, nowMs: number, degradedFromMs: number): number {
-    return Math.min(
+    const untilMs = Math.min(
       this.untilMs(window),
       nowMs + LEASE_RENEWAL_MS,
       Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs),
     );
+    const shortEndMs = startOf(this.#majorityWindow + SHORT_LEASE_WINDOWS + 1);
+    assert(untilMs <= shortEndMs || window >= this.#shortUntilWindow, "while links fail, the lease is the short one");
+    return untilMs;
   }
 
   /** Returns the swarm time at which a lease of the given number of windows ends. */

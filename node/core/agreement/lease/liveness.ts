@@ -167,6 +167,9 @@ export class Liveness {
     if (mayBeLong && view.isQuorum(this.#heartbeats.presentFor(position, view, window, true)))
       this.#lease.sawLongLease(window);
     if (window <= this.#lease.majorityWindow) return;
-    if (view.isQuorum(this.#heartbeats.presentFor(position, view, window))) this.#lease.sawMajority(window);
+    const present = this.#heartbeats.presentFor(position, view, window);
+    if (!view.isQuorum(present)) return;
+    view.assertQuorum(present);
+    this.#lease.sawMajority(window);
   }
 }

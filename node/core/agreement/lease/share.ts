@@ -4,6 +4,7 @@
 // new stripe whatever another member may still use under an older view. No arrival then has two owners.
 
 import { type Stripe, widestGap } from "../../../plan/schedule/stripe.ts";
+import { assert } from "../../assert.ts";
 import type { MemberId } from "../../records.ts";
 import type { AgreedView } from "../../view/view.ts";
 
@@ -35,7 +36,11 @@ export function stripeOfShare(self: MemberId, { view, holders }: Share, stripeIn
   const wanted = stripeIn(view, self);
   if (holders.length === 0) return wanted;
   const taken = holders.map((holder) => stripeIn(holder.view, holder.id));
-  return widestGap(wanted, taken);
+  const free = widestGap(wanted, taken);
+  const isApart = ({ low, width }: Stripe): boolean =>
+    Math.min(low + width, free.low + free.width) <= Math.max(low, free.low);
+  assert(taken.every(isApart), "a share leaves out the stripes that other members may still use");
+  return free;
 }
 
 /** Returns true if a member's stripe is wider in the view `to` than in the view `from`. */

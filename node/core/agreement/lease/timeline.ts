@@ -1,6 +1,7 @@
 // The timeline records what determines this agent's share at each time: recent past, present and planned future.
 
 import type { Segment } from "../../../plan/schedule/schedule.ts";
+import { assert } from "../../assert.ts";
 import { PAST_SHARES_MS, startOf, windowOf } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -60,6 +61,10 @@ export class Timeline {
       const next = { fromMs, view, followed, holders };
       if (isSameShare(next, current)) continue;
       if (fromMs === nowMs && view !== current.view) this.#keptSinceMs = nowMs;
+      assert(
+        holders.every((holder) => holder.view.number < view.number),
+        "a share waits only for older views",
+      );
       steps.push(next);
     }
     this.#steps = steps.filter((_, i) => i + 1 >= steps.length || steps[i + 1]!.fromMs > nowMs - PAST_SHARES_MS);
