@@ -17,7 +17,8 @@ export const LEASE_WINDOWS = 9;
 
 /**
  * The lease lasts only this many windows in short-lease mode, when links are seen to fail. A crash closes links at
- * once, so a shorter value lets the other members take over sooner.
+ * once, so a shorter value lets the other members take over sooner. They compute the end of a lease from this value and
+ * from `LEASE_WINDOWS`, so all agents of a swarm need the same two.
  */
 export const SHORT_LEASE_WINDOWS = 3;
 
@@ -76,7 +77,7 @@ export const UNSTABLE_MS = 400;
  * following window. After this many windows, counted from the first request, the cycle restarts with one member. A
  * larger value wastes fewer windows when the chosen members are gone, and more when their ballots compete.
  */
-export const OPENING_ROUNDS = 4;
+export const OPENING_CYCLE_WINDOWS = 4;
 /**
  * A change that admits more agents than this is large. Only those chosen members may open a ballot for it, and each agent
  * gossips its lists once. With a larger value, ballots become most of the work of forming a swarm.
@@ -106,7 +107,7 @@ export const SILENT_ALONE_MS = 3000;
 export const SILENT_ROUND_TRIPS = 8;
 /**
  * A neighbour's silence of this length counts as a link failure and shortens the lease, but does not yet raise a
- * suspicion.
+ * suspicion. The links may have been reset on the other side only, where the members already assume the short lease.
  */
 export const DEGRADED_MS = 1000;
 /**
@@ -700,8 +701,6 @@ export const RAMP_IN = {
 
 /** These bounds apply to the ranges that members hand to each other (core/handover). */
 export const HANDOVER = {
-  /** Members below this protocol level keep the ranges that they had at the start, and get no others. */
-  level: 2,
   /**
    * An agent reserves the rounds that it would begin in `aheadMs`, and renews that every second. A crash loses what was
    * reserved. With less, VUs would wait whenever the backup is slow to answer. Unused numbers cost only a gap.

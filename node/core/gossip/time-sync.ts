@@ -2,8 +2,7 @@
 //
 // An exchange of four timestamps (NTP, RFC 5905 section 8) gives a neighbour's offset to within half the round trip,
 // that is, an interval. The true offset is taken to lie where most of these intervals overlap (Marzullo 1984).
-// A median of the offsets would follow the slow exchanges. A jump
-// of the wall clock has no effect.
+// A median of the offsets would follow the slow exchanges. A jump of the wall clock has no effect.
 
 import type { Echo } from "../frame.ts";
 import {

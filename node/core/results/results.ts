@@ -12,7 +12,7 @@ import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
-import { canRun, levelOf } from "../view/levels.ts";
+import { canRun } from "../view/levels.ts";
 import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
 import { FanOut } from "./fan-out.ts";
 import { PendingQueries } from "./pending-queries.ts";
@@ -50,9 +50,8 @@ export class Results {
   ) {
     this.#self = self;
     this.#membership = membership;
-    const level = levelOf(membership.members.get(self) ?? { incarnation: 0 });
     this.#pendingQueries = new PendingQueries(out);
-    const fanOut = new FanOut(self, out, this.#pendingQueries, level);
+    const fanOut = new FanOut(self, out, this.#pendingQueries);
     this.#transfers = new Transfers(out);
     this.#coordinator = new Coordinator(self, membership, this.#pendingQueries, fanOut, roundTripMs);
     this.#responder = new Responder(

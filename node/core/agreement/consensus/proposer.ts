@@ -1,7 +1,7 @@
 // The proposer decides which view change this agent wants and when it may open a ballot for it.
 
 import type { Bitset, ViewChange } from "../../frame.ts";
-import { MAX_SMALL_CHANGE, OPENING_ROUNDS, windowOf } from "../../limits.ts";
+import { MAX_SMALL_CHANGE, OPENING_CYCLE_WINDOWS, windowOf } from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -57,8 +57,8 @@ export class Proposer {
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
     if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
     const turnOf = (ms: number): number => Math.floor(windowOf(ms) / slowdown.scale(1, "capped"));
-    const round = (turnOf(nowMs) - turnOf(this.#debounce.firstMs)) % OPENING_ROUNDS;
-    return { wanted, mayOpen: openers(view, turnOf(nowMs), 2 ** round).includes(self) };
+    const step = (turnOf(nowMs) - turnOf(this.#debounce.firstMs)) % OPENING_CYCLE_WINDOWS;
+    return { wanted, mayOpen: openers(view, turnOf(nowMs), 2 ** step).includes(self) };
   }
 
   /** Returns the time at which `propose` must be called again even if no input arrives. */

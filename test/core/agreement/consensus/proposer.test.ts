@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { type Proposal, Proposer } from "../../../../node/core/agreement/consensus/proposer.ts";
 import { Slowdown } from "../../../../node/core/agreement/lease/slowdown.ts";
 import type { Bitset } from "../../../../node/core/frame.ts";
-import { OPENING_ROUNDS, STABLE_MS, startOf, UNSTABLE_MS } from "../../../../node/core/limits.ts";
+import { OPENING_CYCLE_WINDOWS, STABLE_MS, startOf, UNSTABLE_MS } from "../../../../node/core/limits.ts";
 import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
 import { viewRequestsOf } from "../local-swarm.ts";
 import { idsOf, set, viewOf } from "../support.ts";
@@ -49,20 +49,20 @@ describe("a ballot for a ready candidate may be opened", () => {
   });
 
   it("by one member while agents keep joining, by up to twice as many in each next window, then by one again", () => {
-    const counts = Array.from({ length: 2 * OPENING_ROUNDS }, (_, windows) => openers({ windows }).length);
+    const counts = Array.from({ length: 2 * OPENING_CYCLE_WINDOWS }, (_, windows) => openers({ windows }).length);
     counts.forEach((count, windows) => {
-      const max = 2 ** (windows % OPENING_ROUNDS);
+      const max = 2 ** (windows % OPENING_CYCLE_WINDOWS);
       assert.ok(count >= Math.ceil(max / 2) && count <= max, `${counts}`);
     });
   });
 
   it("by few members if a settled candidate admits many agents, or several while CPU is short", () => {
-    assert.equal(openers({ windows: OPENING_ROUNDS - 1, laterMs: STABLE_MS }).length, 1);
+    assert.equal(openers({ windows: OPENING_CYCLE_WINDOWS - 1, laterMs: STABLE_MS }).length, 1);
     assert.equal(openers({ slowdown: 4, laterMs: STABLE_MS }).length, 1);
   });
 
   it("by a different member in each cycle", () => {
-    const first = [0, 1, 2, 3, 4].map((round) => openers({ windows: round * OPENING_ROUNDS })[0]);
+    const first = [0, 1, 2, 3, 4].map((round) => openers({ windows: round * OPENING_CYCLE_WINDOWS })[0]);
     assert.ok(new Set(first).size >= 4, first.join());
   });
 
