@@ -28,6 +28,7 @@ export const MUTATIONS: readonly Mutation[] = [
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
     breaks: /never (more|twice)/,
+    trips: "while links fail, the lease is the short one",
   },
   {
     name: "one observer is enough to exclude a member",
@@ -65,6 +66,7 @@ export const MUTATIONS: readonly Mutation[] = [
     also: ["window <= this.#majorityWindow + windows)", "window <= this.#majorityWindow + windows + 1)"],
     scenario: "reject",
     breaks: /never (more|twice)/,
+    trips: "while links fail, the lease is the short one",
   },
   {
     name: "growth waits for no acknowledgement",
@@ -77,8 +79,9 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a stripe moves onto one that a member whose share grows may still use",
     file: "agreement/lease/share.ts",
-    from: "holders.map((holder) =>",
-    to: "holders.filter((one) => !widens(one.id, one.view, view)).map((holder) =>",
+    from: "if (holders.length === 0) return wanted;",
+    to: "return followed === null ? EMPTY_STRIPE : stripeIn(followed, self);",
+    also: ["{ view, holders }: Share", "{ view, followed, holders }: Share"],
     scenario: "leave-and-stall",
     agents: 4,
     breaks: /never twice/,
@@ -110,6 +113,7 @@ export const MUTATIONS: readonly Mutation[] = [
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
     breaks: /never (more|twice)/,
+    trips: "while links fail, the lease is the short one",
   },
   {
     name: "a takeover ignores long leases",
@@ -141,14 +145,24 @@ export const MUTATIONS: readonly Mutation[] = [
     trips: "the engine may begin no round that the backup may hold",
   },
   {
-    name: "a range stays with its sender after a transfer",
+    name: "a range that goes to the engine also stays loose",
     file: "handover/run-handover.ts",
-    from: "batches.get(to)!.push(range);",
-    to: "batches.get(to)!.push(range); add.push(range);",
+    from: "add.push(range);",
+    to: "add.push(range); this.#loose.push(range);",
     scenario: "fixed-join",
     agents: 5,
     breaks: /once/,
     trips: "each range goes to exactly one place",
+  },
+  {
+    name: "either half of an even view is a quorum",
+    file: "view/view.ts",
+    from: "(doubled === this.size && has(set, 0))",
+    to: "doubled === this.size",
+    scenario: "reject-half",
+    agents: 4,
+    breaks: /no forks/,
+    trips: "any two quorums share a member",
   },
   // All agents make these errors alike, so only the comparison with what they recorded can find them.
   {

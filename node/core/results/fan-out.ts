@@ -15,7 +15,7 @@ export class FanOut {
   readonly #out: Outbox;
   readonly #pendingQueries: PendingQueries;
 
-  constructor(self: MemberId, out: Outbox, pendingQueries: PendingQueries, _level?: number) {
+  constructor(self: MemberId, out: Outbox, pendingQueries: PendingQueries) {
     this.#self = self;
     this.#out = out;
     this.#pendingQueries = pendingQueries;

@@ -63,13 +63,11 @@ it("a gather keeps the series and points of a replica, whichever copies and retr
     since,
     snapshot: snapshot("a", sequence, { points: [point(sequence, 1)], totals: totals(more) }),
   });
-  query.hold(copy(0, 1, {}));
-  assert.deepEqual(query.have(), [], "a copy without series is still wanted from other replicas");
   query.hold(copy(0, 1, { series }));
   assert.deepEqual(query.have(), [{ member: "a", sequence: 1 }]);
   query.hold(copy(1, 2, { series }));
   const reports = new Reports();
-  for (const report of [copy(0, 2, {}), query.held.get("a")]) reports.add(report);
+  reports.add(query.held.get("a"));
   assert.deepEqual(reports.of("r"), [{ ...copy(0, 2, { series }).snapshot, points: [point(1, 1), point(2, 1)] }]);
 });
 
