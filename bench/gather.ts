@@ -1,7 +1,7 @@
 // Measures in simulated time how long a large swarm takes to produce a summary. The production code gathers results
 // over links with 1 to 7 ms of latency.
 
-import { Slowdown } from "../node/core/agreement/lease/slowdown.ts";
+import { Slowdown } from "../node/core/agreement/failure-detector/slowdown.ts";
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
 import type { MemberRecord, RunRecord } from "../node/core/records.ts";

@@ -1,6 +1,6 @@
 // Measures what an agent sends to its replicas, and how far they fall behind, by encoding reports in simulated time.
 
-import { Slowdown } from "../node/core/agreement/lease/slowdown.ts";
+import { Slowdown } from "../node/core/agreement/failure-detector/slowdown.ts";
 import type { Frame } from "../node/core/frame.ts";
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";

@@ -530,10 +530,6 @@ export class Agent {
     return this.#shell.slowdown().factor;
   }
 
-  pace(): number {
-    return this.slowdown();
-  }
-
   /** Returns the runs that this agent knows, newest first. */
   runs(): RunView[] {
     const now = this.#clock.nowMs();

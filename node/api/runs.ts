@@ -73,7 +73,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       return {
         self: agent().member,
         quorum: agent().hasQuorum(),
-        slowedBy: agent().pace(),
+        slowedBy: agent().slowdown(),
         view: { members: members.length },
         members,
       };

@@ -103,7 +103,7 @@ export interface Chain {
   readonly commits: readonly Commit[];
 }
 
-/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/lease/slowdown.ts). */
+/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/failure-detector/slowdown.ts). */
 export interface HeartbeatTerms {
   /** The senders are short of CPU themselves, and ask all members to stretch their timeouts by this factor. */
   readonly slowdown?: number;

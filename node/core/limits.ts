@@ -139,7 +139,7 @@ export const LATE_MEMBER = { minMs: 200, factor: 2, lastsMs: 3000 } as const;
 /** The silence timeout grows by this multiple of the delay of the agent's own turns. */
 export const LAG_FACTOR = 3;
 
-/** These values decide when an agent is short of CPU, and how far the swarm then slows down (agreement/lease/slowdown.ts). */
+/** These values decide when an agent is short of CPU, and how far the swarm then stretches its timeouts. */
 export const SLOWDOWN = {
   /** A turn that is less late than this does not count. With a smaller value, garbage collections would. */
   lateMs: 100,

@@ -6,7 +6,7 @@
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
 import { Lateness } from "./agreement/failure-detector/lateness.ts";
-import type { TimeoutScale } from "./agreement/lease/slowdown.ts";
+import type { TimeoutScale } from "./agreement/failure-detector/slowdown.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
@@ -169,10 +169,6 @@ export class SwarmMachine {
     return this.#membership.agreement.slowdown;
   }
 
-  pace(): number {
-    return this.slowdown().factor;
-  }
-
   /** Returns false while this agent misses the heartbeats of a quorum of its view. */
   hasQuorum(): boolean {
     return this.#membership.agreement.hasQuorum(this.#nowMs);
@@ -311,9 +307,7 @@ export class SwarmMachine {
     const results = this.#results.hear(from, frame, this.#nowMs);
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
     const receipts = this.#assignments.decisions.hear(frame, from, this.#nowMs);
-    const isRoutine = [handover, results, receipts].every(
-      (heard: boolean | Heard) => heard === "routine" || heard === false,
-    );
+    const isRoutine = handover === "routine" && results === "routine" && receipts === "routine";
     return isRoutine && frame.runs === undefined ? "routine" : "needsWork";
   }
 

@@ -1,7 +1,7 @@
 // Provides the timeout of a dial, which is longer while agents are short of CPU. A handshake that is given up would have
 // to be paid for again.
 
-import { NO_SLOWDOWN, type TimeoutScale } from "../core/agreement/lease/slowdown.ts";
+import { NO_SLOWDOWN, type TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
 import type { NetworkEvents } from "./network.ts";
 
 export function slowdownOf(swarm: Pick<NetworkEvents, "slowdown">): TimeoutScale {

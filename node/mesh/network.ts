@@ -1,6 +1,6 @@
 // Defines the network interface that the shell uses, and a no-op implementation for a swarm of one agent.
 
-import type { TimeoutScale } from "../core/agreement/lease/slowdown.ts";
+import type { TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, MemberRecord } from "../core/records.ts";
 import type { BlobRef } from "../plan/types.ts";

@@ -1,7 +1,7 @@
 // Runs the deterministic core in a real process: passes it each input with the current time and executes its effects.
 
 import { LoadswarmError } from "../../common/errors.ts";
-import type { TimeoutScale } from "../../core/agreement/lease/slowdown.ts";
+import type { TimeoutScale } from "../../core/agreement/failure-detector/slowdown.ts";
 import { BrokenInvariant } from "../../core/assert.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";

@@ -20,6 +20,7 @@ import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
 import { Proposer } from "./consensus/proposer.ts";
 import { LocalSuspicions, FailureDetector } from "./failure-detector/failure-detector.ts";
+import { Slowdown } from "./failure-detector/slowdown.ts";
 import { Suspicions } from "./failure-detector/suspicions.ts";
 import { Acks } from "./lease/acks.ts";
 import { HandoffBarrier } from "./lease/handoff-barrier.ts";
@@ -29,7 +30,6 @@ import { IdleMode, slackOf } from "./lease/idle-mode.ts";
 import { Lease } from "./lease/lease.ts";
 import { Liveness } from "./lease/liveness.ts";
 import { stripeOfShare } from "./lease/share.ts";
-import { Slowdown } from "./lease/slowdown.ts";
 import { type Step, Timeline } from "./lease/timeline.ts";
 
 /** This shared empty list stands in for an absent list of a frame, which avoids an allocation for each one. */

@@ -1,7 +1,7 @@
 // Runs the gossip over an agent's links: batched updates, peer status, and the full state for peers that have missed an
 // update.
 
-import type { TimeoutScale } from "../agreement/lease/slowdown.ts";
+import type { TimeoutScale } from "../agreement/failure-detector/slowdown.ts";
 import type { Frame, PeerStatus } from "../frame.ts";
 import {
   APART_KEPT,
@@ -26,7 +26,7 @@ import type { LineageId, MemberId } from "../records.ts";
 import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
 
-/** A frame is from "elsewhere" if its sender is in another lineage, or does not say in which. */
+/** The origin of a frame is "elsewhere" if its sender is in another lineage, or does not say in which. */
 export type Origin = "ownLineage" | "elsewhere";
 
 /** `Gossip` needs these functions from the rest of the machine. */

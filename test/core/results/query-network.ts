@@ -2,7 +2,7 @@
 // machine.
 
 import assert from "node:assert/strict";
-import { Slowdown } from "../../../node/core/agreement/lease/slowdown.ts";
+import { Slowdown } from "../../../node/core/agreement/failure-detector/slowdown.ts";
 import type { Effect } from "../../../node/core/events.ts";
 import type { Frame } from "../../../node/core/frame.ts";
 import { Members } from "../../../node/core/membership/members.ts";

@@ -28,7 +28,7 @@ import {
 } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
-import { NO_SLOWDOWN, type TimeoutScale } from "../lease/slowdown.ts";
+import { NO_SLOWDOWN, type TimeoutScale } from "../failure-detector/slowdown.ts";
 
 /**
  * Returns the window from which members that locked a proposal in `ballot` stop sending heartbeats under the old view.

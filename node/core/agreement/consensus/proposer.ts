@@ -5,7 +5,7 @@ import { MAX_SMALL_CHANGE, OPENING_CYCLE_WINDOWS, windowOf } from "../../limits.
 import { isEmpty } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
-import { NO_SLOWDOWN } from "../lease/slowdown.ts";
+import { NO_SLOWDOWN } from "../failure-detector/slowdown.ts";
 import { candidateOf, NO_REQUESTS, CandidateDebounce, type ViewRequests } from "./candidate.ts";
 
 export interface Proposal {

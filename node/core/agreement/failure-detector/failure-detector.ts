@@ -18,7 +18,7 @@ import {
 } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
-import { NO_SLOWDOWN, type TimeoutScale } from "../lease/slowdown.ts";
+import { NO_SLOWDOWN, type TimeoutScale } from "./slowdown.ts";
 
 interface Watched {
   /** The member's silence is measured from this time. */

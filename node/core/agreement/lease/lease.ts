@@ -14,7 +14,7 @@ import {
   SHORT_LEASE_MODE_WINDOWS,
   SLOWDOWN,
 } from "../../limits.ts";
-import type { TimeoutScale } from "./slowdown.ts";
+import type { TimeoutScale } from "../failure-detector/slowdown.ts";
 
 export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;

@@ -5,10 +5,10 @@ import type { Bitset, Heartbeat } from "../../frame.ts";
 import { HEARTBEATS_KEPT, MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS, UNREACHABLE_EXTRA_WINDOWS } from "../../limits.ts";
 import { complement, has, insert, EMPTY_BITSET } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
+import { Slowdown } from "../failure-detector/slowdown.ts";
 import type { Acks } from "./acks.ts";
 import { type HeartbeatGroup, type Heartbeats, NO_TERMS } from "./heartbeats.ts";
 import type { Lease } from "./lease.ts";
-import { Slowdown } from "./slowdown.ts";
 
 /** Each gossip hop reaches this many further agents: all neighbours except the sender. */
 const SPREAD = 2 * RINGS - 1;

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Proposal, Proposer } from "../../../../node/core/agreement/consensus/proposer.ts";
-import { Slowdown } from "../../../../node/core/agreement/lease/slowdown.ts";
+import { Slowdown } from "../../../../node/core/agreement/failure-detector/slowdown.ts";
 import type { Bitset } from "../../../../node/core/frame.ts";
 import { OPENING_CYCLE_WINDOWS, STABLE_MS, startOf, UNSTABLE_MS } from "../../../../node/core/limits.ts";
 import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
