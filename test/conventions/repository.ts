@@ -28,7 +28,7 @@ export interface Import {
 /** Static, dynamic and type-only imports all count, and so do files that are started by their URL. */
 function importsOf(from: string): Import[] {
   const pattern =
-    /(?:\bfrom |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.(?:m?[tj]s|tsx))"/gm;
+    /(?:^(?:import|export|\})[^"\n]* from |^import |\bimport\(\s*|\brequire\(\s*)"([^"]+)"|new URL\(\s*"(\.[^"]+\.(?:m?[tj]s|tsx))"/gm;
   return [...read(from).matchAll(pattern)].map(([, imported, spawned]) => {
     const specifier = imported ?? spawned!;
     const isPackage = !specifier.startsWith(".");
