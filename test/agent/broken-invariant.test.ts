@@ -18,6 +18,8 @@ const FAULT = [
   "scaling === undefined ? share : [{ fromMs: 0, stripe: { low: 0, width: 2 ** 33 } }]",
 ];
 
+const withJson = (body) => ({ headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+
 it("an agent logs a broken invariant, stops even a load that ignores the lease, and exits with 1", async (t) => {
   let requests = 0;
   const target = createServer((_request, response) => response.end(String(++requests))).listen(0, "127.0.0.1");
@@ -33,8 +35,7 @@ it("an agent logs a broken invariant, stops even a load that ignores the lease, 
   let log = "";
   agent.stderr.on("data", (chunk) => (log += chunk));
   const { api } = JSON.parse(String((await once(agent.stdout, "data"))[0]));
-  const send = (method, path, body) =>
-    fetch(api + path, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+  const send = (method, path, body) => fetch(api + path, { method, ...withJson(body) });
   const published = await send("POST", "/api/v1/runs", {
     name: "p",
     target: `http://127.0.0.1:${target.address().port}`,
