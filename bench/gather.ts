@@ -10,8 +10,9 @@ import { firstControl } from "../node/core/runs/run-record.ts";
 import type { Summary } from "../node/core/summary-type.ts";
 import { Chain } from "../node/core/view/chain.ts";
 import { AgreedView } from "../node/core/view/view.ts";
-import { emptyTotals, mergeTotals, NO_TOTALS } from "../node/metrics/merge.ts";
+import { emptyTotals } from "../node/metrics/merge.ts";
 import type { Snapshot } from "../node/metrics/results.ts";
+import { REQUESTS } from "../node/metrics/series/series.ts";
 import { Sketch } from "../node/metrics/sketch.ts";
 import type { Plan } from "../node/plan/types.ts";
 import { aliveMember } from "./member.ts";
@@ -175,9 +176,10 @@ function snapshotOf(member: string): Snapshot {
   const duration = sketch.extract();
   const counts = { started: 10, dropped: 0, requests: 10, failed: 0, judged: 1, strained: 0, bottleneck: 0 };
   const points = Array.from({ length: SECONDS }, (_, index) => ({ index, ...counts, duration }));
-  const base = emptyTotals({ scenarios: 1, steps: 1, checks: 0 });
-  const steps = base.steps.map((step) => ({ ...step, requests: 600, duration, latency: duration, waiting: duration }));
-  const totals = mergeTotals(NO_TOTALS, { ...base, steps });
+  const sizes = { count: 600, unanswered: 0, bytesSent: 0, bytesReceived: 0 };
+  const value = { type: "requests", ...sizes, duration, latency: duration, waiting: duration } as const;
+  const tags = [{ name: "name", value: "hit", isReserved: true }];
+  const totals = { ...emptyTotals(1), series: [{ metric: REQUESTS, tags, value }] };
   return { run: RUN_ID, member, sequence: 1, atMs: STARTED_MS + 1000 * SECONDS, done: true, totals, points };
 }
 

@@ -1,9 +1,7 @@
 // Merges the results of several workers or agents. Counts and sketches are added, and percentiles are never averaged.
 
 import {
-  type CheckTotals,
   DROP_REASONS,
-  ERROR_KINDS,
   type Interval,
   MAX_LOADS,
   MAX_REFUSALS,
@@ -15,20 +13,11 @@ import {
   RECENT_SECONDS,
   type Refusal,
   type ScenarioTotals,
-  type StepTotals,
   type Totals,
   type Unready,
 } from "./results.ts";
 import { mergeSeries } from "./series/merge.ts";
 import { EMPTY_SKETCH, mergeSketch } from "./sketch.ts";
-
-/** Holds the number of scenarios, request steps and checks in a plan. */
-export interface PlanShape {
-  readonly scenarios: number;
-  /** The number of request steps. Pauses are not counted. */
-  readonly steps: number;
-  readonly checks: number;
-}
 
 const NO_SCENARIO: ScenarioTotals = {
   scheduled: 0,
@@ -40,19 +29,6 @@ const NO_SCENARIO: ScenarioTotals = {
   pacing: EMPTY_SKETCH,
   phases: PHASES.map(() => EMPTY_SKETCH),
 };
-
-const NO_STEP: StepTotals = {
-  requests: 0,
-  failed: 0,
-  unanswered: 0,
-  bytesSent: 0,
-  bytesReceived: 0,
-  duration: EMPTY_SKETCH,
-  latency: EMPTY_SKETCH,
-  waiting: EMPTY_SKETCH,
-};
-
-const NO_CHECK: CheckTotals = { passed: 0, failed: 0 };
 
 /** This stands for an interval on which no agent has reported. */
 export const NO_INTERVAL: Omit<Interval, "index"> = {
@@ -67,28 +43,18 @@ export const NO_INTERVAL: Omit<Interval, "index"> = {
   agents: 0,
 };
 
-/** Returns all-zero totals for a plan of the given shape. */
-export function emptyTotals(shape: PlanShape): Totals {
-  return {
-    scenarios: Array.from({ length: shape.scenarios }, () => NO_SCENARIO),
-    steps: Array.from({ length: shape.steps }, () => NO_STEP),
-    checks: Array.from({ length: shape.checks }, () => NO_CHECK),
-    status: [],
-    errors: ERROR_KINDS.map(() => 0),
-  };
+/** Returns all-zero totals for a plan with this many scenarios. */
+export function emptyTotals(scenarios: number): Totals {
+  return { scenarios: Array.from({ length: scenarios }, () => NO_SCENARIO) };
 }
 
 /** These totals have no entries, so merging them with other totals changes nothing. */
-export const NO_TOTALS: Totals = { scenarios: [], steps: [], checks: [], status: [], errors: [] };
+export const NO_TOTALS: Totals = { scenarios: [] };
 
 /** Returns the sum of two totals. If one has fewer entries, the missing entries count as zero. */
 export function mergeTotals(a: Totals, b: Totals): Totals {
   return {
     scenarios: pairwise(a.scenarios, b.scenarios, NO_SCENARIO, mergeScenario),
-    steps: pairwise(a.steps, b.steps, NO_STEP, mergeStep),
-    checks: pairwise(a.checks, b.checks, NO_CHECK, mergeCheck),
-    status: mergeStatus(a.status, b.status),
-    errors: addAll(a.errors, b.errors),
     ...nonEmpty({ series: mergeSeries(a.series ?? [], b.series ?? []) }),
     ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
     ...nonEmpty({ unready: mergeUnready(a.unready ?? [], b.unready ?? []) }),
@@ -191,29 +157,6 @@ function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {
     ...nonZero({ meteredStarts: (a.meteredStarts ?? 0) + (b.meteredStarts ?? 0) }),
     ...nonZero({ madeUp: (a.madeUp ?? 0) + (b.madeUp ?? 0) }),
   };
-}
-
-function mergeStep(a: StepTotals, b: StepTotals): StepTotals {
-  return {
-    requests: a.requests + b.requests,
-    failed: a.failed + b.failed,
-    unanswered: a.unanswered + b.unanswered,
-    bytesSent: a.bytesSent + b.bytesSent,
-    bytesReceived: a.bytesReceived + b.bytesReceived,
-    duration: mergeSketch(a.duration, b.duration),
-    latency: mergeSketch(a.latency, b.latency),
-    waiting: mergeSketch(a.waiting, b.waiting),
-  };
-}
-
-function mergeCheck(a: CheckTotals, b: CheckTotals): CheckTotals {
-  return { passed: a.passed + b.passed, failed: a.failed + b.failed };
-}
-
-function mergeStatus(a: Totals["status"], b: Totals["status"]): [number, number][] {
-  const counts = new Map<number, number>();
-  for (const [code, count] of [...a, ...b]) counts.set(code, (counts.get(code) ?? 0) + count);
-  return [...counts].sort(([left], [right]) => left - right);
 }
 
 function addAll(a: readonly number[], b: readonly number[]): number[] {

@@ -28,8 +28,7 @@ export const ERROR_KINDS = [
   "blocked",
   "generator",
   "other",
-  // The target does not support the HTTP version that the plan requires. Error kinds are sent by index, so new ones
-  // must be appended.
+  // The target does not support the HTTP version that the plan requires.
   "version",
   // The request was not sent because it needed a value that no earlier response had provided.
   "capture",
@@ -66,30 +65,6 @@ export interface ScenarioTotals {
   readonly meteredStarts?: number;
   /** The started iterations that had missed their time and were made up later. It is absent if 0. */
   readonly madeUp?: number;
-}
-
-export interface StepTotals {
-  /** The number of requests that ended with a response or an error. */
-  readonly requests: number;
-  readonly failed: number;
-  /**
-   * The number of requests whose iteration was interrupted before a response ended, including those that the target
-   * never read because it closed an idle connection.
-   */
-  readonly unanswered: number;
-  readonly bytesSent: number;
-  readonly bytesReceived: number;
-  /** The time from the actual start of a request to the last byte of its response. */
-  readonly duration: SketchData;
-  /** The time from the intended start to the last byte of the response, which is free of coordinated omission. */
-  readonly latency: SketchData;
-  /** The time from the end of writing the request to the first byte of the response. */
-  readonly waiting: SketchData;
-}
-
-export interface CheckTotals {
-  readonly passed: number;
-  readonly failed: number;
 }
 
 /** A point holds one agent's counts for one interval of the time series. */
@@ -131,14 +106,6 @@ export interface Interval extends Point {
 export interface Totals {
   /** There is one entry for each scenario, in the plan's order. */
   readonly scenarios: readonly ScenarioTotals[];
-  /** There is one entry for each request step, in the plan's order across all scenarios. */
-  readonly steps: readonly StepTotals[];
-  /** There is one entry for each check, in the plan's order across all scenarios. */
-  readonly checks: readonly CheckTotals[];
-  /** Holds pairs of status code and count, in ascending order of the code. */
-  readonly status: readonly (readonly [number, number])[];
-  /** The number of errors of each kind, indexed like ERROR_KINDS. */
-  readonly errors: readonly number[];
   /** The series are sorted by key. The list is absent if it is empty. */
   readonly series?: readonly Series[];
   /** This lists some of the agents whose allow-list refused a target of the plan. It is absent if none did. */

@@ -3,7 +3,6 @@
 import type { Report } from "../core/frame.ts";
 import { MAX_REASON_LENGTH } from "../core/limits.ts";
 import {
-  type CheckTotals,
   DROP_REASONS,
   type Interval,
   type MemberLoad,
@@ -12,7 +11,6 @@ import {
   type Point,
   type Refusal,
   type ScenarioTotals,
-  type StepTotals,
   type Totals,
   type Unready,
 } from "../metrics/results.ts";
@@ -60,15 +58,6 @@ export function totalsToWire(totals: Totals): Loose {
       pacing: sketchToWire(scenario.pacing),
       phases: scenario.phases.map(sketchToWire),
     })),
-    steps: totals.steps.map((step) => ({
-      ...step,
-      duration: sketchToWire(step.duration),
-      latency: sketchToWire(step.latency),
-      waiting: sketchToWire(step.waiting),
-    })),
-    checks: totals.checks,
-    status: totals.status.map(([code, times]) => ({ code, count: times })),
-    errors: totals.errors,
     refusals: totals.refusals,
     unready: totals.unready,
     shortOfCpu: totals.shortOfCpu,
@@ -99,10 +88,6 @@ export function reportFromWire(wire: Loose): Report {
 export function totalsFromWire(wire: Loose): Totals {
   return {
     scenarios: messages(wire, "scenarios").map(scenarioFromWire),
-    steps: messages(wire, "steps").map(stepFromWire),
-    checks: messages(wire, "checks").map(checkFromWire),
-    status: messages(wire, "status").map((entry) => [count(entry, "code", 999), count(entry, "count")] as const),
-    errors: counts(wire, "errors"),
     ...nonEmpty({ series: seriesFromWire(message(wire, "series")) }),
     ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
     ...nonEmpty({ unready: messages(wire, "unready").map(unreadyFromWire) }),
@@ -148,23 +133,6 @@ function scenarioFromWire(wire: Loose): ScenarioTotals {
     phases: messages(wire, "phases").map(sketchFromWire),
     ...nonZero({ meteredStarts: count(wire, "meteredStarts"), madeUp: count(wire, "madeUp") }),
   };
-}
-
-function stepFromWire(wire: Loose): StepTotals {
-  return {
-    requests: count(wire, "requests"),
-    failed: count(wire, "failed"),
-    unanswered: count(wire, "unanswered"),
-    bytesSent: count(wire, "bytesSent"),
-    bytesReceived: count(wire, "bytesReceived"),
-    duration: sketchFromWire(message(wire, "duration")),
-    latency: sketchFromWire(message(wire, "latency")),
-    waiting: sketchFromWire(message(wire, "waiting")),
-  };
-}
-
-function checkFromWire(wire: Loose): CheckTotals {
-  return { passed: count(wire, "passed"), failed: count(wire, "failed") };
 }
 
 function pointFromWire(wire: Loose): Point {

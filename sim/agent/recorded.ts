@@ -59,24 +59,20 @@ export function sequenceMetric(agent: number): string {
   return `sequence_of_${agent}`;
 }
 
-/** Returns the requests, checks and custom metrics of a report. Every other agent reports its requests by position. */
+/** Returns the requests, checks and custom metrics of a report. */
 export function totalsOf(recorded: Recorded): Omit<Totals, "scenarios"> {
-  const { agent, requests, failed, status, durationMs } = recorded;
+  const { requests, failed, status, durationMs } = recorded;
   const series = [...customSeries(recorded), ...failureSeries(recorded)];
   const counts = [[200, requests - failed] as const, [status, failed] as const].filter(([, count]) => count > 0);
   const timed = (count: number) => {
     const duration = sketchOf(bucketOf(durationMs), durationMs, count);
     return { unanswered: 0, bytesSent: 0, bytesReceived: 0, duration, latency: duration, waiting: duration };
   };
-  if (agent % 2 === 1) {
-    const steps = [{ requests, failed, ...timed(requests) }];
-    return { steps, checks: [], status: counts, errors: [], series: series.sort(compareSeries) };
-  }
   for (const [code, count] of counts) {
     const tags = { expected_response: String(code === 200), name: STEP, status: String(code) };
     series.push(seriesOf(REQUESTS, tags, { type: "requests", count, ...timed(count) }));
   }
-  return { steps: [], checks: [], status: [], errors: [], series: series.sort(compareSeries) };
+  return { series: series.sort(compareSeries) };
 }
 
 function customSeries(recorded: Recorded): Series[] {

@@ -5,10 +5,12 @@ import { SwarmMachine } from "../../node/core/machine.ts";
 import { Members } from "../../node/core/membership/members.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { firstControl } from "../../node/core/runs/run-record.ts";
-import type { Point, ScenarioTotals, Snapshot, StepTotals, Totals } from "../../node/metrics/results.ts";
+import type { Point, ScenarioTotals, Snapshot, Totals } from "../../node/metrics/results.ts";
 import { EMPTY_SKETCH, Sketch, type SketchData } from "../../node/metrics/sketch.ts";
+import { requestsOf } from "../../node/plan/requests.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { RequestStep, Plan, Threshold } from "../../node/plan/types.ts";
+import { type CheckTotals, fromPositional, type StepTotals } from "../support/positional.ts";
 
 /** The tests start at this arbitrary time, which must not be 0. */
 export const NOW = 1_700_000_000_000;
@@ -110,22 +112,13 @@ export function scenarioTotals(more: Partial<ScenarioTotals> = {}): ScenarioTota
   };
 }
 
-export function stepTotals(more: Partial<StepTotals> = {}): StepTotals {
-  return {
-    requests: 0,
-    failed: 0,
-    unanswered: 0,
-    bytesSent: 0,
-    bytesReceived: 0,
-    duration: EMPTY_SKETCH,
-    latency: EMPTY_SKETCH,
-    waiting: EMPTY_SKETCH,
-    ...more,
-  };
+/** Returns the series of the counts of each step, by default those of the one step that `plan` has. */
+export function stepSeries(steps: Partial<StepTotals>[], of = plan(1, 1), checks: CheckTotals[] = []) {
+  return fromPositional(requestsOf(of), steps, checks);
 }
 
 export function totals(more: Partial<Totals> = {}): Totals {
-  return { scenarios: [], steps: [], checks: [], status: [], errors: [], ...more };
+  return { scenarios: [], ...more };
 }
 
 export function point(index: number, started: number): Point {

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../node/metrics/merge.ts";
-import { ERROR_KINDS, MAX_REFUSALS, type Point, type Totals } from "../../node/metrics/results.ts";
+import { MAX_REFUSALS, type Point, type Totals } from "../../node/metrics/results.ts";
 import { EMPTY_SKETCH, mergeSketch, quantile, Sketch, type SketchData } from "../../node/metrics/sketch.ts";
 
 function sketchOf(...values: number[]): SketchData {
@@ -28,24 +28,6 @@ function totals(n: number, sketch: SketchData): Totals {
         phases: [sketch, sketch, sketch, sketch, sketch],
       },
     ],
-    steps: [
-      {
-        requests: n,
-        failed: n,
-        unanswered: n,
-        bytesSent: n,
-        bytesReceived: n,
-        duration: sketch,
-        latency: sketch,
-        waiting: sketch,
-      },
-    ],
-    checks: [{ passed: n, failed: 2 * n }],
-    status: [
-      [200, n],
-      [200 + n, 1],
-    ],
-    errors: ERROR_KINDS.map((_, i) => (i === 0 || i === ERROR_KINDS.length - 1 ? n : 0)),
   };
 }
 
@@ -53,32 +35,25 @@ test("totals are added field by field", () => {
   const a = sketchOf(1, 2);
   const b = sketchOf(50);
   const both = mergeSketch(a, b);
-  assert.deepEqual(mergeTotals(totals(1, a), totals(4, b)), {
-    ...totals(5, both),
-    status: [
-      [200, 5],
-      [201, 1],
-      [204, 1],
-    ],
-  });
+  assert.deepEqual(mergeTotals(totals(1, a), totals(4, b)), totals(5, both));
 });
 
 test("merging with empty totals changes nothing, in either order", () => {
   const some = totals(3, sketchOf(9));
-  const empty = emptyTotals({ scenarios: 1, steps: 1, checks: 1 });
+  const empty = emptyTotals(1);
   assert.deepEqual(mergeTotals(some, empty), some);
   assert.deepEqual(mergeTotals(empty, some), some);
 });
 
 test("totals of different length are added as if the shorter one had zeros", () => {
-  const one = emptyTotals({ scenarios: 1, steps: 0, checks: 0 });
+  const one = emptyTotals(1);
   assert.deepEqual(mergeTotals(one, totals(1, EMPTY_SKETCH)), totals(1, EMPTY_SKETCH));
 });
 
 test("a merged percentile is that of all observations, not the mean of two percentiles", () => {
   const fast = totals(1, sketchOf(...Array.from({ length: 99 }, () => 1)));
   const slow = totals(1, sketchOf(1000));
-  const p50 = quantile(mergeTotals(fast, slow).steps[0]!.duration, 0.5);
+  const p50 = quantile(mergeTotals(fast, slow).scenarios[0]!.iterationDuration, 0.5);
   assert.ok(Math.abs(p50 - 1) < 0.01, `p50 ${p50}`);
 });
 

@@ -1,23 +1,66 @@
-// Projects series onto the positional fields of a report, in which agents of the previous release report simple plans.
+// Converts between series and counts by the position of a step or a check, which are easier to write and to assert.
 
-import { emptyTotals } from "../../node/metrics/merge.ts";
-import { type CheckTotals, ERROR_KINDS, type StepTotals, type Totals } from "../../node/metrics/results.ts";
-import { CHECKS, type Requests, type Series } from "../../node/metrics/series/series.ts";
-import { mergeSketch } from "../../node/metrics/sketch.ts";
-import type { PlannedRequest } from "../../node/plan/requests.ts";
+import { reservedTags } from "../../node/core/summary/series-table.ts";
+import { ERROR_KINDS } from "../../node/metrics/results.ts";
+import { compareSeries } from "../../node/metrics/series/merge.ts";
+import { CHECKS, REQUESTS, type Requests, type Series } from "../../node/metrics/series/series.ts";
+import { EMPTY_SKETCH, mergeSketch, type SketchData } from "../../node/metrics/sketch.ts";
+import { builtInTags, type PlannedRequest } from "../../node/plan/requests.ts";
 
-export type Positional = Pick<Totals, "steps" | "checks" | "status" | "errors">;
+export interface StepTotals {
+  readonly requests: number;
+  readonly failed: number;
+  readonly unanswered: number;
+  readonly bytesSent: number;
+  readonly bytesReceived: number;
+  readonly duration: SketchData;
+  readonly latency: SketchData;
+  readonly waiting: SketchData;
+}
+
+export interface CheckTotals {
+  readonly passed: number;
+  readonly failed: number;
+}
+
+export type Positional = ReturnType<typeof toPositional>;
 
 /** Status codes at or above this value, which HTTP does not define, are counted as 0. */
 const STATUS_CODES = 600;
 
-const NONE = emptyTotals({ scenarios: 0, steps: 1, checks: 1 });
+const TIMES = { duration: EMPTY_SKETCH, latency: EMPTY_SKETCH, waiting: EMPTY_SKETCH };
+const NO_STEP: StepTotals = { requests: 0, failed: 0, unanswered: 0, bytesSent: 0, bytesReceived: 0, ...TIMES };
+
+/** Returns the series of these counts. They lack the tag `status`, and the failed requests have no times and bytes. */
+export function fromPositional(
+  planned: readonly PlannedRequest[],
+  steps: Partial<StepTotals>[],
+  checks: CheckTotals[] = [],
+) {
+  const series: Series[] = [];
+  for (const { scenario, step, index, firstCheck } of planned.slice(0, steps.length)) {
+    const add = (metric: string, tags: object, value: Series["value"]) =>
+      series.push({ metric, tags: reservedTags({ ...builtInTags(scenario, step), ...tags }), value });
+    const valueOf = ({ requests, failed, ...rest }: StepTotals) => ({
+      type: "requests",
+      count: requests - failed,
+      ...rest,
+    });
+    const counts = { ...NO_STEP, ...steps[index] };
+    add(REQUESTS, { expected_response: "true" }, valueOf(counts));
+    if (counts.failed > 0)
+      add(REQUESTS, { expected_response: "false" }, valueOf({ ...NO_STEP, requests: counts.failed }));
+    for (const [i, { passed, failed }] of checks.slice(firstCheck, firstCheck + step.checks.length).entries())
+      add(CHECKS, { check: step.checks[i]!.name }, { type: "rate", hits: passed, total: passed + failed });
+  }
+  return series.sort(compareSeries);
+}
 
 /** Returns what the series say about the plan's requests and checks, by position. */
-export function toPositional(requests: readonly PlannedRequest[], series: readonly Series[]): Positional {
+export function toPositional(requests: readonly PlannedRequest[], series: readonly Series[]) {
   const byName = new Map(requests.map((request) => [request.step.name, request]));
-  const steps: StepTotals[] = requests.map(() => NONE.steps[0]!);
-  const checks: CheckTotals[] = requests.flatMap(({ step }) => step.checks.map(() => NONE.checks[0]!));
+  const steps: StepTotals[] = requests.map(() => NO_STEP);
+  const checks: CheckTotals[] = requests.flatMap(({ step }) => step.checks.map(() => ({ passed: 0, failed: 0 })));
   const status = new Map<number, number>();
   const errors = ERROR_KINDS.map(() => 0);
   for (const one of series) {

@@ -96,24 +96,6 @@ export const REPORT: Report = {
           phases: [SKETCH, NOTHING, SKETCH, SKETCH, SKETCH],
         },
       ],
-      steps: [
-        {
-          requests: 9,
-          failed: 1,
-          unanswered: 3,
-          bytesSent: 2 ** 50,
-          bytesReceived: 11,
-          duration: SKETCH,
-          latency: SKETCH,
-          waiting: SKETCH,
-        },
-      ],
-      checks: [{ passed: 5, failed: 6 }],
-      status: [
-        [200, 8],
-        [503, 1],
-      ],
-      errors: [0, 1, 0, 0, 0, 0, 0, 0, 0, 2],
     },
     points: [
       {

@@ -109,7 +109,6 @@ function run(random: Random): RunRecord {
 function report(random: Random): Report {
   const { snapshot } = REPORT;
   const [scenario] = snapshot.totals.scenarios;
-  const [step] = snapshot.totals.steps;
   const [point] = snapshot.points;
   const more = {
     run: name(random, 1),
@@ -120,10 +119,6 @@ function report(random: Random): Report {
     totals: {
       ...nonEmpty({ series: randomSeries(random, random.integer(0, 3), 5) }),
       scenarios: upTo(random, 2, () => ({ ...scenario!, scheduled: whole(random), pacing: sketch(random) })),
-      steps: upTo(random, 3, () => ({ ...step!, bytesSent: whole(random), latency: sketch(random) })),
-      checks: upTo(random, 3, () => ({ passed: whole(random), failed: whole(random) })),
-      status: upTo(random, 3, () => [random.integer(0, 999), whole(random)] as const),
-      errors: upTo(random, 9, () => whole(random)),
     },
     points: upTo(random, 3, () => ({ ...point!, index: random.integer(0, 100_000), duration: sketch(random) })),
   };

@@ -13,11 +13,10 @@ const TAG_BYTES = 4;
 const SKETCH_BYTES = 36;
 
 export function reportBytes({ totals, points }: Snapshot): number {
-  let bytes = REPORT_BYTES + listBytes(totals.series ?? []) + 8 * (totals.checks.length + totals.status.length);
+  let bytes = REPORT_BYTES + listBytes(totals.series ?? []);
   for (const { member } of totals.loads ?? []) bytes += member.length + 8;
   for (const { iterationDuration, pacing, phases } of totals.scenarios)
     bytes += fixedBytes(iterationDuration, pacing, ...phases);
-  for (const { duration, latency, waiting } of totals.steps) bytes += fixedBytes(duration, latency, waiting);
   for (const { duration } of [...points, ...(totals.recent ?? [])]) bytes += fixedBytes(duration);
   return bytes;
 }

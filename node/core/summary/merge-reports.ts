@@ -1,7 +1,15 @@
 // Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged sketches.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
-import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals, Unready } from "../../metrics/results.ts";
+import {
+  ERROR_KINDS,
+  type Interval,
+  type Refusal,
+  type ScenarioTotals,
+  type Snapshot,
+  type Totals,
+  type Unready,
+} from "../../metrics/results.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
@@ -10,7 +18,6 @@ import { assert } from "../assert.ts";
 import type { MemberId, StopReason } from "../records.ts";
 import { type Delivery, deliveryOf } from "./delivery.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
-import { fromPositional, type Released } from "./released-format.ts";
 import { addCount, sum } from "./sums.ts";
 import { vuSeries } from "./vu-gauges.ts";
 
@@ -67,10 +74,9 @@ export function merge(
   assert(counted.size === rest.reported.size + snapshots.length, "no member counts twice in a merge");
   const isStopped = stopReason === "stopped" || stopReason === "aborted";
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
-  const [nothing] = emptyTotals({ scenarios: 1, steps: 0, checks: 0 }).scenarios;
+  const [nothing] = emptyTotals(1).scenarios;
   const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));
   const planned = requestsOf(plan);
-  const released = fromPositional(planned, totals);
   const intervals = snapshots.reduce<readonly Interval[]>(
     (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
     rest.intervals,
@@ -81,7 +87,6 @@ export function merge(
     [
       ...(plan.countsAsK6 ? vuSeries(plan, intervals) : []),
       ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals, isStopped)),
-      ...released.series,
       ...(totals.series ?? []),
       ...(delivery?.series ?? []),
     ],
@@ -92,8 +97,8 @@ export function merge(
     scenarios,
     planned,
     readings,
-    status: statusOf(readings, released),
-    errors: errorsOf(readings, released),
+    status: statusOf(readings),
+    errors: errorsOf(readings),
     refusals: totals.refusals ?? [],
     unready: totals.unready ?? [],
     shortOfCpu: totals.shortOfCpu ?? [],
@@ -114,8 +119,8 @@ function declaredBy(plan: Plan): DeclaredMetrics {
   ]);
 }
 
-function statusOf({ requests }: Readings, released: Released): Map<number, number> {
-  const counts = new Map(released.status);
+function statusOf({ requests }: Readings): Map<number, number> {
+  const counts = new Map<number, number>();
   for (const [status, series] of requests.by("status")) {
     const count = countOf(series, "count");
     if (Number(status) > 0 && count > 0) addCount(counts, Number(status), count);
@@ -123,11 +128,7 @@ function statusOf({ requests }: Readings, released: Released): Map<number, numbe
   return counts;
 }
 
-/**
- * A report in the released format counts each error twice: in its positional list and in a failure series. Only the
- * list is complete then, because agents of the first release drop series. All other reports have an empty list.
- */
-function errorsOf({ failures }: Readings, released: Released): Map<string, number> {
-  const explained = (kind: string): number => sum(failures.select({ kind }).map(({ value }) => value.count));
-  return new Map([...released.errors].map(([kind, count]) => [kind, Math.max(count, explained(kind))]));
+function errorsOf({ failures }: Readings): Map<string, number> {
+  const countOfKind = (kind: string): number => sum(failures.select({ kind }).map(({ value }) => value.count));
+  return new Map(ERROR_KINDS.map((kind) => [kind, countOfKind(kind)]));
 }

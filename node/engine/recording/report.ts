@@ -1,6 +1,6 @@
 // Merges the arenas of an agent's workers into that agent's report on one run.
 
-import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { emptyTotals, mergeRefusals, mergeTotals } from "../../metrics/merge.ts";
 import { packed } from "../../metrics/packed-sketch.ts";
 import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
@@ -160,7 +160,7 @@ export class RunReport {
 
   /** Merges the scenarios and the refusals of all arenas. */
   #totals(): Totals {
-    const none = { ...NO_TOTALS, scenarios: emptyTotals({ ...this.shape, steps: 0, checks: 0 }).scenarios };
+    const none = emptyTotals(this.shape.scenarios);
     const totals = this.#arenas.reduce((sum, arena) => mergeTotals(sum, arena.totals()), none);
     const scenarios = totals.scenarios.map((one, i) =>
       hasVuTime(this.#plan.scenarios[i]!.executor) ? { ...one, ...nonZero({ meteredStarts: one.started }) } : one,

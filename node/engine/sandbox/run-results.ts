@@ -34,7 +34,7 @@ export class RunResults {
   constructor({ run, plan }: Assignment, member: string) {
     this.#run = run;
     this.#member = member;
-    const { scenarios } = emptyTotals({ scenarios: plan.scenarios.length, steps: 0, checks: 0 });
+    const { scenarios } = emptyTotals(plan.scenarios.length);
     this.#none = { ...NO_TOTALS, scenarios };
     this.#current = this.#empty();
   }

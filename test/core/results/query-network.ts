@@ -14,7 +14,7 @@ import { Chain } from "../../../node/core/view/chain.ts";
 import { AgreedView } from "../../../node/core/view/view.ts";
 import type { Snapshot } from "../../../node/metrics/results.ts";
 import { Random } from "../../support/random.ts";
-import { member, NOW, plan, point, runOf, scenarioTotals, sketch, snapshot, stepTotals, totals } from "../support.ts";
+import { member, NOW, plan, point, runOf, scenarioTotals, sketch, snapshot, stepSeries, totals } from "../support.ts";
 
 const CLOSED_MS = 30;
 
@@ -266,10 +266,10 @@ export function viewOf(ids: readonly string[], number: number, incarnationOf = (
 /** Builds a final report of `started` requests. Its latencies differ in magnitude, so that inexact sums would show. */
 export function reportOf(member: string, started: number, random: Random, more: Partial<Snapshot> = {}): Snapshot {
   const duration = sketch(random.next() * 1e3, random.next() * 1e6, random.next());
-  const step = stepTotals({ requests: started, duration, latency: duration });
+  const series = stepSeries([{ requests: started, duration, latency: duration }]);
   const scenario = scenarioTotals({ scheduled: started, started, completed: started, pacing: duration });
   const points = [{ ...point(random.integer(0, 3), started), duration }, point(random.integer(4, 9), 1)];
-  return snapshot(member, 1, { done: true, totals: totals({ scenarios: [scenario], steps: [step] }), points, ...more });
+  return snapshot(member, 1, { done: true, totals: totals({ scenarios: [scenario], series }), points, ...more });
 }
 
 /**

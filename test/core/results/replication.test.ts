@@ -15,7 +15,7 @@ import { Reports } from "../../../node/core/results/reports.ts";
 import { Transfers } from "../../../node/core/results/transfers.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
-import { member, membersOf, NOW, point, snapshot, stepTotals, totals } from "../support.ts";
+import { member, membersOf, NOW, point, scenarioTotals, snapshot, totals } from "../support.ts";
 import { viewOf } from "./query-network.ts";
 
 const IDS = ["a", "b", "c", "d", "e", "f", "g"];
@@ -41,11 +41,11 @@ function agent(known: Set<string> = new Set(["r"])) {
   return { out, reports, members, replication, sent, known };
 }
 
-/** Returns steps that take about this many bytes on the wire. */
-function stepsOf(sizeBytes: number) {
+/** Returns the totals of scenarios that take about this many bytes on the wire. */
+function scenariosOf(sizeBytes: number) {
   const index = Array.from({ length: 2000 }, (_, i) => i);
   const duration = { index, count: index.map(() => 1), sum: 0, min: 0, max: 0 };
-  return new Array(Math.floor(sizeBytes / 4140)).fill(stepTotals({ duration }));
+  return new Array(Math.floor(sizeBytes / 4140)).fill(scenarioTotals({ pacing: duration }));
 }
 
 const delta = (of: string, since: number, sequence: number, run = "r"): Report => ({
@@ -127,10 +127,10 @@ describe("an agent's own report", () => {
 
   it("goes to one replica after another if it is large, but to all at once when it is final", () => {
     const one = agent();
-    const steps = stepsOf(1.9 * MAX_REPLICATED_BYTES_PER_SECOND);
+    const scenarios = scenariosOf(1.9 * MAX_REPLICATED_BYTES_PER_SECOND);
     const sent: string[] = [];
     for (let second = 1; second <= 10; second++) {
-      const more = { totals: totals({ steps }), atMs: NOW + 1000 * second, done: second === 10 };
+      const more = { totals: totals({ scenarios }), atMs: NOW + 1000 * second, done: second === 10 };
       one.reports.add({ since: second - 1, snapshot: snapshot("a", second, more) });
       one.replication.replicate("r");
       sent.push(
@@ -199,7 +199,7 @@ describe("an agent's own report", () => {
 
   it("is accompanied by as many replicas as a link can queue, newest runs first", () => {
     const one = agent(new Set(["old", "new"]));
-    const steps = stepsOf(MAX_HANDOVER_BYTES / 3.5);
+    const scenarios = scenariosOf(MAX_HANDOVER_BYTES / 3.5);
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
     one.members.merge(member("f", { incarnation: 2, state: "lost" }));
     for (const [run, atMs] of [
@@ -207,7 +207,10 @@ describe("an agent's own report", () => {
       ["new", NOW + 1],
     ] as const) {
       for (const id of ["f", "g"])
-        one.replication.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
+        one.replication.take(
+          [{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ scenarios }) }) }],
+          id,
+        );
     }
     one.replication.replicateAll();
     const sent = new Set(

@@ -12,7 +12,7 @@ import {
   runOf,
   scenarioTotals,
   snapshot,
-  stepTotals,
+  stepSeries,
   totals,
 } from "../support.ts";
 
@@ -28,7 +28,7 @@ function summary(intervals: number, reportedMs: number) {
   const started = RATE * intervals;
   const counts = totals({
     scenarios: [scenarioTotals({ scheduled: started, started })],
-    steps: [stepTotals({ requests: started })],
+    series: stepSeries([{ requests: started }]),
   });
   const points = Array.from({ length: intervals }, (_, index) => point(index, RATE));
   const reports = [

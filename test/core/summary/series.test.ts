@@ -4,23 +4,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MAX_FAILURES } from "../../../node/core/summary/failures.ts";
 import { summarise } from "../../../node/core/summary/summary.ts";
-import { ERROR_KINDS } from "../../../node/metrics/results.ts";
 import { MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
 import { Random } from "../../../sim/base/random.ts";
-import {
-  member,
-  membersOf,
-  NOW,
-  plan,
-  runOf,
-  sketch,
-  snapshot,
-  step,
-  stepTotals,
-  threshold,
-  totals,
-} from "../support.ts";
+import { member, membersOf, NOW, plan, runOf, sketch, snapshot, step, threshold, totals } from "../support.ts";
 
 /** Builds a series. A tag value that begins with "~" is unreserved, and the "~" is removed. */
 function series(metric, tags, value) {
@@ -257,24 +244,6 @@ describe("failures", () => {
       { name: OTHER, status: 0, kind: "missing_capture", reason: OTHER, count: 6 },
       { name: OTHER, status: 0, kind: "reset", reason: OTHER, count: 4 },
     ]);
-  });
-
-  it("are not counted twice if a report also lists its errors by position", () => {
-    const released = (refused) => ({
-      steps: [stepTotals(), stepTotals({ requests: refused + 1, failed: refused })],
-      status: [[200, 1]],
-      errors: ERROR_KINDS.map((kind) => (kind === "refused" ? refused : 0)),
-    });
-    const causes = [failure("pay", 0, "refused", "~ECONNREFUSED", 3), failure("pay", 200, "check", "paid", 1)];
-    const summary = summaryOf([released(5), { ...released(3), series: causes }]);
-    assert.deepEqual(
-      summary.failures.map(({ name, kind, count }) => `${name} ${kind} ${count}`),
-      ["pay refused 3", "pay check 1"],
-    );
-    assert.deepEqual(
-      [summary.requests.failed, summary.errors, summary.status],
-      [8, [{ kind: "refused", count: 8 }], { 200: 2 }],
-    );
   });
 });
 

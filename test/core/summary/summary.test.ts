@@ -4,8 +4,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DRAIN_MS } from "../../../node/core/limits.ts";
 import type { MemberRecord, RunRecord } from "../../../node/core/records.ts";
+import { reservedTags } from "../../../node/core/summary/series-table.ts";
 import { summarise } from "../../../node/core/summary/summary.ts";
-import { ERROR_KINDS, type Snapshot } from "../../../node/metrics/results.ts";
+import type { Snapshot } from "../../../node/metrics/results.ts";
+import { compareSeries } from "../../../node/metrics/series/merge.ts";
+import { FAILURES } from "../../../node/metrics/series/series.ts";
 import {
   member,
   membersOf,
@@ -16,7 +19,7 @@ import {
   scenarioTotals,
   sketch,
   snapshot,
-  stepTotals,
+  stepSeries,
   threshold,
   totals,
 } from "../support.ts";
@@ -32,7 +35,7 @@ function counted(of: string, scheduled: number, dropped: readonly number[] = [],
   const scenario = scenarioTotals({ scheduled, started, completed: started, dropped });
   return snapshot(of, 1, {
     done,
-    totals: totals({ scenarios: [scenario], steps: [stepTotals({ requests: started })] }),
+    totals: totals({ scenarios: [scenario], series: stepSeries([{ requests: started }]) }),
   });
 }
 
@@ -76,9 +79,13 @@ describe("counts", () => {
 
 describe("the generator's verdict", () => {
   const failing = (of: string, generator: number): Snapshot => {
-    const errors = ERROR_KINDS.map((kind) => (kind === "generator" ? generator : kind === "refused" ? 40 : 0));
+    const errors = Object.entries({ generator, refused: 40 }).map(([kind, count]) => ({
+      metric: FAILURES,
+      tags: reservedTags({ kind, name: "hit", reason: "", status: "0" }),
+      value: { type: "failures", count, sample: "" },
+    }));
     const base = counted(of, 50);
-    return { ...base, totals: { ...base.totals, errors } };
+    return { ...base, totals: { ...base.totals, series: [...errors, ...base.totals.series].sort(compareSeries) } };
   };
 
   it("is bottleneck when the generator ran out of ports or files, but not when the target refused connections", () => {

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Merged, merge } from "../../../node/core/summary/merge-reports.ts";
 import { evaluateThreshold } from "../../../node/core/summary/thresholds.ts";
-import { PHASES, type StepTotals } from "../../../node/metrics/results.ts";
+import { PHASES } from "../../../node/metrics/results.ts";
 import { METRICS } from "../../../node/plan/syntax/thresholds.ts";
 import type { Check, Plan, Threshold } from "../../../node/plan/types.ts";
-import { plan, scenarioTotals, sketch, snapshot, step, stepTotals, threshold, totals } from "../support.ts";
+import { plan, scenarioTotals, sketch, snapshot, step, stepSeries, threshold, totals } from "../support.ts";
 
 const OK: Check = { name: "ok", kind: "status", anyOf: [200] };
 
@@ -42,39 +42,42 @@ const ONE_AGENT = totals({
       phases: PHASES.map((_, i) => sketch(2 * i)),
     }),
   ],
-  steps: [
-    stepTotals({
-      requests: 5,
-      failed: 1,
-      bytesSent: 100,
-      bytesReceived: 1000,
-      duration: sketch(1, 2, 3, 4, 5),
-      latency: sketch(6),
-      waiting: sketch(7),
-    }),
-    stepTotals({
-      requests: 4,
-      failed: 0,
-      bytesSent: 10,
-      bytesReceived: 50,
-      duration: sketch(8, 8, 8, 8),
-      latency: sketch(9),
-      waiting: sketch(9),
-    }),
-    stepTotals({
-      requests: 1,
-      failed: 1,
-      bytesSent: 1,
-      bytesReceived: 2,
-      duration: sketch(64),
-      latency: sketch(65),
-      waiting: sketch(63),
-    }),
-  ],
-  checks: [
-    { passed: 4, failed: 1 },
-    { passed: 0, failed: 1 },
-  ],
+  series: stepSeries(
+    [
+      {
+        requests: 5,
+        failed: 1,
+        bytesSent: 100,
+        bytesReceived: 1000,
+        duration: sketch(1, 2, 3, 4, 5),
+        latency: sketch(6),
+        waiting: sketch(7),
+      },
+      {
+        requests: 4,
+        failed: 0,
+        bytesSent: 10,
+        bytesReceived: 50,
+        duration: sketch(8, 8, 8, 8),
+        latency: sketch(9),
+        waiting: sketch(9),
+      },
+      {
+        requests: 1,
+        failed: 1,
+        bytesSent: 1,
+        bytesReceived: 2,
+        duration: sketch(64),
+        latency: sketch(65),
+        waiting: sketch(63),
+      },
+    ],
+    TWO,
+    [
+      { passed: 4, failed: 1 },
+      { passed: 0, failed: 1 },
+    ],
+  ),
 });
 
 const MERGED: Merged = merge(TWO, [snapshot("a", 1, { totals: ONE_AGENT })]);
@@ -148,10 +151,9 @@ describe("values", () => {
     [1, 20],
     [2, 30],
     [7, 40],
-  ].map(([requests, ms]) => stepTotals({ requests: requests!, duration: sketch(ms!) }));
-  const merged = merge({ ...base, scenarios: [{ ...scenario!, flow }] }, [
-    snapshot("a", 1, { totals: totals({ steps }) }),
-  ]);
+  ].map(([requests, ms]) => ({ requests: requests!, duration: sketch(ms!) }));
+  const mixed = { ...base, scenarios: [{ ...scenario!, flow }] };
+  const merged = merge(mixed, [snapshot("a", 1, { totals: totals({ series: stepSeries(steps, mixed) }) })]);
   for (const [metric, aggregator, expected] of calls) {
     it(`${metric} by ${aggregator} is ${expected} where there are requests, calls and messages`, () => {
       assert.equal(value(`${aggregator}<1`, metric, {}, merged), expected);
@@ -168,7 +170,7 @@ describe("values", () => {
 
   it("percentiles of several agents come from the merged sketches", () => {
     const agents = [[1, 1, 1, 1, 1, 1, 1, 1, 1], [100]].map((values, i) =>
-      snapshot(`a${i}`, 1, { totals: totals({ steps: [stepTotals({ duration: sketch(...values) })] }) }),
+      snapshot(`a${i}`, 1, { totals: totals({ series: stepSeries([{ duration: sketch(...values) }], TWO) }) }),
     );
     const found = value("p(90)<1", "http_req_duration", {}, merge(TWO, agents))!;
     assert.ok(found < 1.02, `${found}: the mean of the agents' own percentiles would be 50`);
@@ -195,14 +197,14 @@ describe("evaluation", () => {
     });
   }
 
-  const withSteps = (steps: Partial<StepTotals>) =>
-    merge(TWO, [snapshot("a", 1, { totals: totals({ steps: [stepTotals(steps)] }) })]);
+  const withSteps = (steps: object) =>
+    merge(TWO, [snapshot("a", 1, { totals: totals({ series: stepSeries([steps], TWO) }) })]);
   for (const [expression, metric] of [
     ["p(95)<500", "http_req_duration"],
     ["rate>0.9", "checks"],
   ] as const) {
     it(`${metric} ${expression} fails when requests were made and none got a response`, () => {
-      const ok = (steps: Partial<StepTotals>) =>
+      const ok = (steps: object) =>
         evaluateThreshold(threshold(expression, metric), { merged: withSteps(steps), seconds: 10, reportedFraction: 1 })
           .ok;
       const timedOut = { requests: 20, failed: 20, duration: sketch(30_000) };
@@ -229,7 +231,7 @@ describe("evaluation", () => {
 
   it("interrupted requests do not lower the failure rate", () => {
     const some = merge(TWO, [
-      snapshot("a", 1, { totals: totals({ steps: [stepTotals({ requests: 10, failed: 5, unanswered: 90 })] }) }),
+      snapshot("a", 1, { totals: totals({ series: stepSeries([{ requests: 10, failed: 5, unanswered: 90 }], TWO) }) }),
     ]);
     assert.equal(value("rate<0.1", "http_req_failed", {}, some), 0.5);
   });

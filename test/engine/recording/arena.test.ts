@@ -10,7 +10,7 @@ import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
 const SHAPE: ArenaShape = { scenarios: 2, intervals: 4 };
-const EMPTY = emptyTotals({ scenarios: 2, steps: 0, checks: 0 }).scenarios;
+const EMPTY = emptyTotals(2).scenarios;
 
 /** Returns a writer and a reader on the same memory. */
 function setUp() {

@@ -51,7 +51,7 @@ test("with more tag values than a run keeps, every status still has the count th
   const executor = { kind: "shared-iterations", vus: 16, iterations, maxDurationMs: 120_000 };
   const flow = [step("/", { tags: { order: "{{iterationInTest}}" } })];
   const { last, engineErrors } = await run(planOf(target.url, scenario(executor, flow)), { workers: 2 });
-  assert.deepEqual([engineErrors, target.seen.length, last.totals.steps], [[], iterations, []]);
+  assert.deepEqual([engineErrors, target.seen.length], [[], iterations]);
   const requests = last.totals.series.filter(({ value }) => value.type === "requests");
   const withStatus = (status) => requests.filter((one) => tagOf(one, "status") === status);
   assert.deepEqual({ 200: counted(withStatus("200")), 503: counted(withStatus("503")) }, sent);
