@@ -4,7 +4,7 @@
 export class Registry<Row extends { readonly kind: string }> {
   #rows: readonly Row[] | null = null;
 
-  fill(rows: readonly Row[]): void {
+  register(rows: readonly Row[]): void {
     this.#rows = rows;
   }
 

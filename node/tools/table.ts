@@ -14,5 +14,5 @@ import type { Tool } from "./tool.ts";
 
 export const TOOLS: readonly Tool[] = [flow, k6, locust, artillery];
 
-for (const registry of [PLAN_TOOLS, ENGINE_TOOLS, LOADER_TOOLS, COMMAND_TOOLS]) registry.fill(TOOLS);
+for (const registry of [PLAN_TOOLS, ENGINE_TOOLS, LOADER_TOOLS, COMMAND_TOOLS]) registry.register(TOOLS);
 SUMMARY_TOOLS.push(...TOOLS);

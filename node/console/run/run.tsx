@@ -42,7 +42,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Failures", <Failures summary={summary} />, failed],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
-    ["Logs", (summary.hasCode ?? followsK6(summary)) && <Logs run={run} />],
+    ["Logs", summary.hasCode || followsK6(summary) ? <Logs run={run} /> : undefined],
     ["Download", <Downloads run={run} summary={summary} />],
   ];
   const offered = views.filter(([, view]) => view !== undefined);
