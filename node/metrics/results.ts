@@ -1,5 +1,5 @@
-// Defines the results that an agent counts during a run. They are cumulative and additive, and they are indexed in the
-// plan's order so that no names need to be sent.
+// Defines the results that an agent counts during a run. They are cumulative and additive, and the scenarios are
+// indexed in the plan's order so that their names need not be sent.
 
 import type { Series } from "./series/series.ts";
 import type { SketchData } from "./sketch.ts";

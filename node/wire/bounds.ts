@@ -7,7 +7,7 @@ import protobuf from "protobufjs";
 import { MAX_RECEIPTS } from "../core/frame.ts";
 import { FORGOTTEN_KEPT, FRAME_LISTS, HANDOVER, LOGS, MAX_ABSENCES, MEMBERS_KEPT } from "../core/limits.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
-import { DROP_REASONS, ERROR_KINDS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
+import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS, MAX_RAMPED_SCENARIOS } from "../plan/schedule/scaling.ts";
@@ -109,16 +109,11 @@ export const LIMITS: Readonly<Record<string, number>> = {
 function totals(of: string): Record<string, number> {
   return {
     [`${of}.scenarios`]: 1000,
-    [`${of}.steps`]: 10_000,
-    [`${of}.checks`]: 100_000,
-    [`${of}.status`]: 1000,
     [`${of}.refusals`]: MAX_REFUSALS,
     [`${of}.unready`]: MAX_REFUSALS,
     [`${of}.shortOfCpu`]: MAX_LOADS,
     [`${of}.loads`]: MAX_LOADS,
     [`${of}.recent`]: MAX_POINTS,
-    // The limit is doubled because a newer version may have more error kinds.
-    [`${of}.errors`]: 2 * ERROR_KINDS.length,
   };
 }
 

@@ -87,10 +87,10 @@ describe("the scan before decoding", () => {
 });
 
 describe("lists are limited", () => {
-  const steps = at("reports.steps", NOTHING);
   const gaps = new Uint8Array(16_384);
   const point = field(12, field(6, field(2, new Uint8Array(2304))));
-  const perReport = MAX_MESSAGES / 16;
+  // A scenario with four phases is five messages, so these make a sixteenth of the maximum.
+  const scenarios = times(MAX_MESSAGES / 16 / 5, field(7, times(4, field(8))));
   const cases: readonly [string, Uint8Array, RegExp | null][] = [
     ["10,000 view members", at("chain.base", times(10_000, field(3))), /id is empty/],
     ["10,001 view members", at("chain.base", times(10_001, field(3))), /View.members/],
@@ -118,18 +118,10 @@ describe("lists are limited", () => {
     ["129 tags", at("seriesSlice.series.series.tags", new Uint8Array(258)), /Series.tags/],
     ["a singular sub-message that occurs twice", times(2, at("echo", NOTHING)), /Frame.echo/],
     ["a singular value that occurs twice", at("members", times(2, field(4))), /Member.name/],
-    [
-      "nearly the maximum number of messages",
-      times(15, at("reports", times(perReport, steps.subarray(2)))),
-      /run is empty/,
-    ],
+    ["nearly the maximum number of messages", times(15, at("reports", scenarios)), /run is empty/],
     ["16 reports", times(16, at("reports", NOTHING)), /run is empty/],
     ["17 reports", times(17, at("reports", NOTHING)), /Frame.reports/],
-    [
-      "more than the maximum number of messages",
-      times(16, at("reports", times(perReport, steps.subarray(2)))),
-      /messages/,
-    ],
+    ["more than the maximum number of messages", times(16, at("reports", scenarios)), /messages/],
     [
       "more than the maximum number of list entries",
       times(4, at("reports", times(Math.ceil(MAX_NUMBERS / 4 / 2304), point))),
@@ -166,7 +158,7 @@ describe("a frame of the maximum size is cheap to reject when it holds", () => {
       "empty members added in the commits of a chain",
       () => at("chain", times(64, field(2, field(3, times(9999, field(3)))))),
     ],
-    ["reports of empty steps", () => fill(at("reports", times(10_000, field(8))))],
+    ["reports of empty scenarios", () => fill(at("reports", times(1000, field(7))))],
     ["points of empty sketches", () => fill(at("reports", times(1000, field(12, field(6)))))],
     ["empty names", () => at("members", fill(field(4)))],
     ["empty addresses", () => at("members", fill(field(6)))],

@@ -6,7 +6,8 @@ import { frameSchema } from "../../node/wire/schema.ts";
 
 /**
  * The released fields of each message as `number:type`, with `[]` for a repeated field. Add fields here when they are
- * released, and never change or remove one. Names are not sent, so a message may be renamed here and in the schema.
+ * released, and never change one. Remove one only when no agent that may join needs it, and reserve its number. Names are
+ * not sent, so a message may be renamed here and in the schema.
  */
 const RELEASED: Readonly<Record<string, string>> = {
   Frame: `1:bool 2:Member[] 3:Run[] 4:Report[] 5:Query 6:QueryResponse 7:bool 8:PeerStatus 9:Heartbeat[]
@@ -30,12 +31,8 @@ const RELEASED: Readonly<Record<string, string>> = {
   Scaling: `1:double 2:Factor[]`,
   Factor: `1:double 2:double`,
   Forgotten: `1:string 2:double`,
-  Report: `1:uint32 2:string 3:string 4:uint32 5:double 6:bool 7:Scenario[] 8:Step[] 9:Check[] 10:Status[]
-    11:uint64[] 12:Point[]`,
+  Report: `1:uint32 2:string 3:string 4:uint32 5:double 6:bool 7:Scenario[] 12:Point[]`,
   Scenario: `1:uint64 2:uint64 3:uint64 4:uint64 5:uint64[] 6:Sketch 7:Sketch 8:Sketch[]`,
-  Step: `1:uint64 2:uint64 3:uint64 4:uint64 5:Sketch 6:Sketch 7:Sketch 8:uint64`,
-  Check: `1:uint64 2:uint64`,
-  Status: `1:uint32 2:uint64`,
   Point: `1:uint32 2:uint64 3:uint64 4:uint64 5:uint64 6:Sketch 7:uint32 8:uint32 9:uint32 10:uint32`,
   Sketch: `1:uint32[] 2:uint64[] 3:double 4:double 5:double`,
   Query: `1:uint32 2:string 3:Have[] 4:Scope 5:uint32 6:double`,
@@ -43,7 +40,7 @@ const RELEASED: Readonly<Record<string, string>> = {
   Scope: `1:string 2:uint64 3:bytes 4:uint32[] 5:bytes 6:uint32[] 7:bytes 8:uint32[] 9:uint32`,
   QueryResponse: `1:uint32 2:bool 3:Part`,
   Part: `1:bytes 2:uint32[] 3:bytes 4:uint32[] 5:bytes 6:uint32[] 7:bytes 8:uint32[] 9:bool 10:Scenario[]
-    11:Step[] 12:Check[] 13:Status[] 14:uint64[] 15:Point[] 16:double`,
+    15:Point[] 16:double`,
 };
 
 it("every released field keeps its number, type and repeatedness in proto/swarm.proto", () => {
@@ -57,4 +54,10 @@ it("every released field keeps its number, type and repeatedness in proto/swarm.
       .map((field) => `${message} ${field}`);
   });
   assert.deepEqual(missing, []);
+});
+
+it("the numbers of removed fields stay reserved", () => {
+  const { root } = frameSchema().type;
+  assert.deepEqual(root.lookupType("loadswarm.v1.Report").reserved, [[8, 11]]);
+  assert.deepEqual(root.lookupType("loadswarm.v1.Part").reserved, [[11, 14]]);
 });

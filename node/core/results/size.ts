@@ -73,7 +73,7 @@ function packedBytes(sketch: SketchData): number {
   return bytes;
 }
 
-/** Returns the size of a scenario, a step or a point that has these sketches. */
+/** Returns the size of a scenario or a point that has these sketches. */
 function fixedBytes(...sketches: SketchData[]): number {
   let bytes = SERIES_BYTES;
   for (const { count } of sketches) {
