@@ -6,6 +6,7 @@ import { type LengthPrefixedStream, lpStream } from "@libp2p/utils";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MalformedStream, readFrames } from "./frame-reader.ts";
 import { HANDSHAKE_TIMEOUT_MS, type Host } from "./host.ts";
+import { abort } from "./streams.ts";
 import { batchWindowUpdates } from "./window-updates.ts";
 
 /** The libp2p protocol id of frame streams. Its version is the version of the wire format. */
@@ -114,7 +115,7 @@ export class Links {
     }
     if (link.queuedBytes > MAX_QUEUED_BYTES) {
       this.droppedFrames++;
-      drop(link.connection, new Error("the peer reads frames too slowly"));
+      abort(link.connection, new Error("the peer reads frames too slowly"));
       return true;
     }
     if (link.queuedBytes === 0 && bytes.length <= MAX_DIRECT_BYTES && !link.stream.writableNeedsDrain) {
@@ -148,7 +149,7 @@ export class Links {
 
   /** Aborts every connection to a peer immediately, discarding frames in flight. */
   abort(peer: string): void {
-    for (const one of this.#connections(peer)) drop(one, new Error("the peer is refused"));
+    for (const one of this.#connections(peer)) abort(one, new Error("the peer is refused"));
   }
 
   /**
@@ -240,7 +241,7 @@ export class Links {
       if (replaces) this.#events.down(peer);
       this.#events.up(peer);
     } catch (cause) {
-      drop(connection, cause);
+      abort(connection, cause);
     }
   }
 
@@ -251,7 +252,7 @@ export class Links {
   #streamClosed(peer: string, stream: Stream): void {
     const link = this.#links.get(peer);
     if (link?.stream === stream && link.connection.status === "open") {
-      drop(link.connection, new Error("the frame stream was closed"));
+      abort(link.connection, new Error("the frame stream was closed"));
     }
   }
 
@@ -280,7 +281,7 @@ export class Links {
       if (cause instanceof MalformedStream) this.#events.malformed(peer, cause);
       // Without this stream the link cannot receive, so the whole connection is dropped. If a local bug caused the
       // failure, the next hello restores what the lost frame carried.
-      drop(connection, cause);
+      abort(connection, cause);
     }
   }
 }
@@ -290,7 +291,7 @@ async function end(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(END_TIMEOUT_MS) });
   } catch (cause) {
-    drop(connection, cause);
+    abort(connection, cause);
   }
 }
 
@@ -302,16 +303,4 @@ async function within(timeoutMs: number, done: Promise<unknown>): Promise<void> 
   const timer = setTimeout(deadline.resolve, timeoutMs);
   await Promise.race([done, deadline.promise]);
   clearTimeout(timer);
-}
-
-/**
- * Aborts a connection, including one that is half closed because its peer does not respond. libp2p's `abort` throws if
- * the socket is already gone, even while the connection's status is still open.
- */
-function drop(connection: Connection, cause: unknown): void {
-  try {
-    connection.abort(cause instanceof Error ? cause : new Error(String(cause)));
-  } catch {
-    // The connection was already gone, so there is nothing to abort.
-  }
 }

@@ -1,6 +1,6 @@
 // Opens, reads and ends the streams that agents use beside their links, with a timeout on every step.
 
-import type { Stream } from "@libp2p/interface";
+import type { Connection, Stream } from "@libp2p/interface";
 import type { ByteStream } from "@libp2p/utils";
 import type { Host } from "./host.ts";
 import type { Reachable } from "./network.ts";
@@ -45,10 +45,11 @@ export async function inTime<T>(step: (signal: AbortSignal) => Promise<T>): Prom
   }
 }
 
-export function abort(stream: Stream, cause: unknown): void {
+/** Aborts a stream or a connection, including one that is half closed because its peer does not respond. */
+export function abort(target: Stream | Connection, cause: unknown): void {
   try {
-    stream.abort(cause instanceof Error ? cause : new Error(String(cause)));
+    target.abort(cause instanceof Error ? cause : new Error(String(cause)));
   } catch {
-    // libp2p throws if the connection is already gone, and then there is nothing to abort.
+    // libp2p throws if the socket is already gone, even while the status is still open. Nothing is left to abort then.
   }
 }

@@ -3,9 +3,8 @@
 // An agent states its level in the upper bits of its incarnation. The incarnation is signed, and each view lists it, so a
 // member's level is known as soon as the member is. Agents below `MIN_PROTOCOL_LEVEL` are refused (wire/too-old.ts).
 
-import type { Bitset, ViewMember } from "../frame.ts";
+import type { ViewMember } from "../frame.ts";
 import type { MemberId, RunSpec } from "../records.ts";
-import { emptyBitset, insert } from "./bitset.ts";
 import type { AgreedView } from "./view.ts";
 
 /** This is the level of this release. It rises with the first feature in node/plan/required-level.ts that needs more. */
@@ -32,14 +31,4 @@ export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pi
 /** Returns the members of a view that cannot run a plan. */
 export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
   return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);
-}
-
-/** Returns the positions of the members of a view whose level is below `level`. */
-export function olderIn(view: AgreedView, level: number): Bitset {
-  const older = emptyBitset(view.size);
-  if (level === 0) return older;
-  view.members.forEach((member, position) => {
-    if (levelOf(member) < level) insert(older, position);
-  });
-  return older;
 }

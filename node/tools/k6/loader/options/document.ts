@@ -24,7 +24,7 @@ export interface ScriptParts {
    * into the plan, and agents recognise their own script by the hash of its plan.
    */
   readonly levelTwo?: readonly string[];
-  /** Only under `loadswarm k6` do VUs ramp exactly as in k6, because agents of release 0.2.0 cannot do that. */
+  /** Only under `loadswarm k6` do VUs ramp exactly as in k6. Elsewhere the key would change the plan's hash. */
   readonly isK6Command?: boolean;
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
 }

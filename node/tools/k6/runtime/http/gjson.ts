@@ -2,6 +2,7 @@
 
 import { truthOf } from "../../../../common/truth.ts";
 import type { PathStep } from "../../../../engine/session/json-scanner.ts";
+import { isMap } from "../../../../plan/syntax/is-map.ts";
 
 type Json = unknown;
 
@@ -97,7 +98,7 @@ function walk(start: Json, steps: readonly Step[], from: number, to: number): Js
 
 function memberOf(value: Json, name: string): Json {
   if (Array.isArray(value)) return /^\d+$/.test(name) ? value[Number(name)] : undefined;
-  return isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  return isMap(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 }
 
 /** Evaluates a modifier, a literal, a list of paths or a name with wildcards. `rest` evaluates the following steps. */
@@ -106,7 +107,7 @@ function special(value: Json, text: string, rest: (value: Json) => Json): Json {
   if (Object.hasOwn(MODIFIERS, modifier)) return MODIFIERS[modifier]!(value, argument);
   if (text[0] === "!" && parsed(text.slice(1)) !== undefined) return parsed(text.slice(1));
   if (/^(?:\[.*\]|\{.*\})$/s.test(text)) return multipath(value, text);
-  if (!isObject(value)) return undefined;
+  if (!isMap(value)) return undefined;
   const names = Object.keys(value).filter((name) => matches(name, text));
   return names.map((name) => value[name]).find((member) => names.length === 1 || rest(member) !== undefined);
 }
@@ -131,18 +132,18 @@ const MODIFIERS: Readonly<Record<string, (value: Json, argument: string) => Json
   reverse: (value) =>
     Array.isArray(value)
       ? value.toReversed()
-      : isObject(value)
+      : isMap(value)
         ? Object.fromEntries(Object.entries(value).reverse())
         : value,
-  keys: (value) => (isObject(value) ? Object.keys(value) : [value].flat().map(() => null)),
-  values: (value) => (isObject(value) ? Object.values(value) : [value].flat()),
+  keys: (value) => (isMap(value) ? Object.keys(value) : [value].flat().map(() => null)),
+  values: (value) => (isMap(value) ? Object.values(value) : [value].flat()),
   flatten: (value, argument) =>
     Array.isArray(value) ? value.flat(memberOf(parsed(argument), "deep") === true ? Infinity : 1) : value,
-  join: (value) => (Array.isArray(value) ? Object.fromEntries(value.filter(isObject).flatMap(Object.entries)) : value),
+  join: (value) => (Array.isArray(value) ? Object.fromEntries(value.filter(isMap).flatMap(Object.entries)) : value),
   tostr: (value) => JSON.stringify(value),
   fromstr: (value) => (typeof value === "string" ? parsed(value) : value),
   group(value) {
-    const columns = Object.entries(isObject(value) ? value : {}).filter(([, column]) => Array.isArray(column));
+    const columns = Object.entries(isMap(value) ? value : {}).filter(([, column]) => Array.isArray(column));
     const rows: [string, Json][][] = [];
     for (const [name, column] of columns) (column as Json[]).forEach((item, i) => (rows[i] ??= []).push([name, item]));
     return rows.map((row) => Object.fromEntries(row));
@@ -216,8 +217,4 @@ function parsed(text: string): Json {
   } catch {
     return undefined;
   }
-}
-
-function isObject(value: Json): value is Record<string, Json> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
