@@ -17,8 +17,6 @@ export interface PlannedRequest {
   readonly path: Path;
   /** Request steps are numbered from 0 across all scenarios. */
   readonly index: number;
-  /** Checks are numbered in the same way, and this is the number of the step's first one. */
-  readonly firstCheck: number;
 }
 
 type Flows = Pick<Plan, "scenarios" | "setup" | "teardown" | "phaseHttp">;
@@ -34,12 +32,10 @@ export function requestsOf({ scenarios }: Pick<Plan, "scenarios">): PlannedReque
 /** Returns the requests of `requestsOf`, followed by those of setup and teardown. */
 export function allRequestsOf(plan: Flows): PlannedRequest[] {
   const requests: PlannedRequest[] = [];
-  let firstCheck = 0;
   const add = (scenario: Scenario, scenarioIndex: number, key: "vuSetup" | "flow", at: Path): void => {
     for (const [path, step] of placedSteps(scenario[key] ?? [], at)) {
       if (step.kind !== "request") continue;
-      requests.push({ step, scenario, scenarioIndex, path, index: requests.length, firstCheck });
-      firstCheck += step.checks.length;
+      requests.push({ step, scenario, scenarioIndex, path, index: requests.length });
     }
   };
   for (const [index, scenario] of plan.scenarios.entries())

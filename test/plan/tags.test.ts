@@ -53,15 +53,15 @@ describe("tags", () => {
     const { plan } = parsed(shop("http_reqs{item:id-7}"));
     const inherited = { team: "shop", tier: "{{ tier }}", zone: "eu" };
     assert.deepEqual(
-      requestsOf(plan).map(({ index, path, firstCheck, step }) => [index, path.at(-1), firstCheck, step.tags]),
+      requestsOf(plan).map(({ index, path, step }) => [index, path.at(-1), step.tags]),
       [
-        [0, 0, 0, inherited],
-        [1, 2, 1, { ...inherited, group: "cart", zone: "1", item: "id-{{ id }}" }],
-        [2, 3, 2, inherited],
-        [3, 4, 4, { ...inherited, list: "a,b:c" }],
-        [4, 0, 4, { kind: "call" }],
-        [5, 1, 4, { kind: "line" }],
-        [6, 2, 4, { kind: "true" }],
+        [0, 0, inherited],
+        [1, 2, { ...inherited, group: "cart", zone: "1", item: "id-{{ id }}" }],
+        [2, 3, inherited],
+        [3, 4, { ...inherited, list: "a,b:c" }],
+        [4, 0, { kind: "call" }],
+        [5, 1, { kind: "line" }],
+        [6, 2, { kind: "true" }],
       ],
     );
     assert.deepEqual(scenarioTags(plan.scenarios[0]), { scenario: "web", team: "shop", zone: "eu" });

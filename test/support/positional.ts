@@ -38,7 +38,8 @@ export function fromPositional(
   checks: CheckTotals[] = [],
 ) {
   const series: Series[] = [];
-  for (const { scenario, step, index, firstCheck } of planned.slice(0, steps.length)) {
+  for (const { scenario, step, index } of planned.slice(0, steps.length)) {
+    const firstCheck = checksBefore(planned, index);
     const add = (metric: string, tags: object, value: Series["value"]) =>
       series.push({ metric, tags: reservedTags({ ...builtInTags(scenario, step), ...tags }), value });
     const valueOf = ({ requests, failed, ...rest }: StepTotals) => ({
@@ -67,7 +68,8 @@ export function toPositional(requests: readonly PlannedRequest[], series: readon
     const request = byName.get(tagOf(one, "name"));
     if (request === undefined) continue;
     const { value } = one;
-    const { index, firstCheck, step } = request;
+    const { index, step } = request;
+    const firstCheck = checksBefore(requests, index);
     if (value.type === "requests") {
       steps[index] = withRequests(steps[index]!, value, tagOf(one, "expected_response") === "false");
       const code = Number(tagOf(one, "status"));
@@ -84,6 +86,10 @@ export function toPositional(requests: readonly PlannedRequest[], series: readon
     }
   }
   return { steps, checks, status: [...status].sort(([a], [b]) => a - b), errors };
+}
+
+function checksBefore(requests: readonly PlannedRequest[], index: number): number {
+  return requests.slice(0, index).reduce((count, { step }) => count + step.checks.length, 0);
 }
 
 function tagOf({ tags }: Series, name: string): string {
