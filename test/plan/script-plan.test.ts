@@ -35,7 +35,7 @@ describe("the plan of a script", () => {
     assert.match(errorsOf({ ...SCRIPT, thresholds: { carts: ["avg<1"] } })[0], /did you mean cart/);
   });
 
-  it("may have the key levelTwo, which the previous release writes and hashes", () => {
+  it("may have the key levelTwo, which earlier releases wrote", () => {
     const { document } = parsed({ ...SCRIPT, script: { ...SCRIPT.script, levelTwo: "TextEncoder" } });
     assert.equal(JSON.parse(document).script.levelTwo, "TextEncoder");
   });

@@ -68,8 +68,12 @@ export async function loadScript(
 ): Promise<LoadedScript> {
   const { isConfined = false, mustRepeat = isConfined, archive } = loadOptions;
   const warnOf: Warn = (message) => context.warn({ file, message });
-  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, levelTwo, checkExtensions } =
-    await initScript(file, flags, context, loadOptions);
+  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, checkExtensions } = await initScript(
+    file,
+    flags,
+    context,
+    loadOptions,
+  );
   return namingScript(file, () => {
     if (init.unsteady.length > 0 && archive === undefined)
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
@@ -84,7 +88,7 @@ export async function loadScript(
     );
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
-    const parts = { name, bundle, env, options, functions, metrics, opened: opened.contents, levelTwo };
+    const parts = { name, bundle, env, options, functions, metrics, opened: opened.contents };
     const loaded = planOf(file, { ...parts, isK6Command: flags.k6 !== undefined }, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
@@ -102,7 +106,7 @@ export async function loadScript(
   });
 }
 
-export interface InitialisedScript extends Pick<CompiledScript, "levelTwo" | "checkExtensions"> {
+export interface InitialisedScript extends Pick<CompiledScript, "checkExtensions"> {
   readonly init: InitOutput;
   /** The JSON text of the compiled script. */
   readonly bundle: string;
@@ -150,7 +154,6 @@ export async function initScript(
     },
   });
   const { bundle, files, checkExtensions } = compiled;
-  const levelTwo = [...new Set([...compiled.levelTwo, ...init.levelTwo])];
   if (init.abortReason !== null)
     throw new LoadswarmError("SCRIPT_ABORTED", `${file} aborted the test: ${init.abortReason}`, "");
   const env = { ...picked(system, init.read), ...listed };
@@ -168,7 +171,6 @@ export async function initScript(
     fromSystem,
     computesNames,
     sources,
-    levelTwo,
     checkExtensions,
   };
 }

@@ -21,22 +21,9 @@ export interface VuHost {
   readonly globals: Record<string, unknown>;
   /** Reports a blocking call that the script could not wait for. The run must stop, since its numbers would be wrong. */
   unsupported(error: Error): void;
-  /** This is present while the publisher inspects the script. */
-  readonly findings?: Findings | undefined;
+  /** While the publisher inspects the script, this collects the names that `require` was given and the bundle lacks. */
+  readonly missingModules?: Set<string> | undefined;
 }
-
-/** What only a run of the init code shows. */
-export interface Findings {
-  /** The computed names of modules that `require` was given and that the bundle lacks. */
-  readonly missing: Set<string>;
-  readonly levelTwo: Set<string>;
-}
-
-/** Agents need protocol level 2 for these features. Each completes the sentence "The plan uses …". */
-export const LEVEL_TWO = {
-  generatedCode: "eval() or new Function()",
-  replacedMethod: "a replacement of a built-in method",
-} as const;
 
 /** A module that the bundler adds assigns to this name the loaders of the modules with computed names. */
 export const REQUIRED_MODULES = "__k6RequiredModules";

@@ -22,8 +22,6 @@ export interface Inspection {
   readonly abortReason: string | null;
   /** The script must be compiled again with these modules, if there are any. The other fields are then incomplete. */
   readonly missing: readonly string[];
-  /** Names what the init code did that needs agents of protocol level 2. */
-  readonly levelTwo: readonly string[];
 }
 
 /**
@@ -42,11 +40,11 @@ export async function inspectScript(
     return files.get(path)!;
   };
   const resources = { ...NO_RESOURCES, log };
-  const findings = { missing: new Set<string>(), levelTwo: new Set<string>() };
-  const script = new Script({ bundle, env, options: {}, isInspected: true, findings, resources, readFile });
+  const missingModules = new Set<string>();
+  const script = new Script({ bundle, env, options: {}, isInspected: true, missingModules, resources, readFile });
   const vu = new Vu(script, 0, BUILTINS);
   const outcome = await outcomeOf((listener) => vu.init(listener));
-  if (outcome.kind === "threw" && findings.missing.size === 0) throw new Error(outcome.text);
+  if (outcome.kind === "threw" && missingModules.size === 0) throw new Error(outcome.text);
   const exports = outcome.kind === "returned" ? vu.exports : {};
   const metrics = [...script.metrics];
   return {
@@ -56,8 +54,7 @@ export async function inspectScript(
     timeMetrics: metrics.filter(([, { isTime }]) => isTime).map(([name]) => name),
     files: [...files.keys()],
     abortReason: outcome.kind === "returned" ? null : outcome.text,
-    missing: [...findings.missing],
-    levelTwo: [...findings.levelTwo],
+    missing: [...missingModules],
   };
 }
 

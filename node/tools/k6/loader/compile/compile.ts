@@ -21,7 +21,7 @@ export interface CompileOptions {
   readonly required?: readonly string[];
 }
 
-export interface CompiledScript extends Pick<Transformed, "levelTwo" | "checkExtensions"> {
+export interface CompiledScript extends Pick<Transformed, "checkExtensions"> {
   readonly bundle: Bundle;
   /** The absolute paths of the local files that went into the bundle. */
   readonly files: string[];
@@ -45,12 +45,6 @@ export async function compileScript(file: string, options: CompileOptions = {}):
     bundled = await bundle(resolve(file), { ...options, fetchUrl }, true);
     analysed = analyse(bundled);
   }
-  const { code, map, ...requirements } = transform(bundled, analysed);
-  const levelTwo = [...requirements.levelTwo, ...(options.required?.length ? ["require() with a computed name"] : [])];
-  return {
-    bundle: { format: 1, code, map, modules: bundled.modules },
-    files: bundled.files,
-    ...requirements,
-    levelTwo,
-  };
+  const { code, map, checkExtensions } = transform(bundled, analysed);
+  return { bundle: { format: 1, code, map, modules: bundled.modules }, files: bundled.files, checkExtensions };
 }

@@ -11,7 +11,7 @@ const FIELD_OF_RESPONSE = /^(status|status_text|timings|error_code|json|html)$/;
 const NAME_OF_LISTING = /assign|clone|copy|defaults|entries|extend|keys|merge|omit|pairs|pickBy|values|^for(In|Own)/i;
 
 /** Tells whether the value comes straight from a call of k6/http. */
-export function isResponse(node: AnyNode | null | undefined): boolean {
+function isResponse(node: AnyNode | null | undefined): boolean {
   if (node?.type === "AwaitExpression") return isResponse(node.argument);
   if (node?.type === "Identifier")
     return node.binding?.values.some((value) => value?.type !== "Identifier" && isResponse(value)) === true;

@@ -3,13 +3,12 @@
 import type { AnyNode } from "acorn";
 import { type Place, PlacedError } from "../../../../common/diagnostic.ts";
 import { type ErrorCode, LoadswarmError } from "../../../../common/errors.ts";
-import { LEVEL_TWO } from "../../runtime/contract.ts";
 import { absenceOf } from "../../runtime/modules.ts";
 import { Analysis, type Refuse } from "./analysis.ts";
 import { Edits } from "./edits.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, lowerIteration, lowerParameters } from "./lowering.ts";
-import { extensionFinder, levelTwoFeatures } from "./requirements.ts";
+import { extensionFinder, vusMayMakeCode } from "./requirements.ts";
 import { isFunction, parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
@@ -26,8 +25,6 @@ export interface BundledModule {
 export interface Transformed {
   readonly code: string;
   readonly map: string;
-  /** Names what the script needs agents of protocol level 2 for, as far as its text shows. */
-  readonly levelTwo: readonly string[];
   /** Throws if one of the named exports, or the init code, uses an extension of k6. */
   checkExtensions(exports: readonly string[]): void;
 }
@@ -78,8 +75,7 @@ export function transform(bundled: BundledModule, analysed: Analysed): Transform
   const libraries = new Map([...bundled.libraries.keys()].map((specifier, i) => [specifier, `${prefix}l${i}`]));
   const waiting = new WaitingRewriter(edits, analysis, prefix);
   const files = filesOf(syntax, edits.code);
-  const levelTwo = levelTwoFeatures(syntax, (statement) => files.get(statement));
-  const vusMakeCode = levelTwo.includes(LEVEL_TWO.generatedCode);
+  const vusMakeCode = vusMayMakeCode(syntax, (statement) => files.get(statement));
   const options = { ...bundled, prefix, libraries, refuse, analysis, files, vusMakeCode };
   const linking = new LinkingRewriter(edits, syntax, options);
   for (const node of syntax.nodes) {
@@ -97,7 +93,6 @@ export function transform(bundled: BundledModule, analysed: Analysed): Transform
   return {
     code: code + innerTail + outerTail + loaders.join(""),
     map,
-    levelTwo,
     checkExtensions(exports) {
       const found = findExtension(exports);
       if (found === undefined) return;

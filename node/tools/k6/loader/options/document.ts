@@ -2,7 +2,6 @@
 
 import { createHash } from "node:crypto";
 import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
-import { BY_SCENARIO_ONLY, readSelector } from "../../../../plan/syntax/thresholds.ts";
 import type { BlobRef, CustomMetricType } from "../../../../plan/types.ts";
 import type { Warn } from "./combine.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
@@ -19,11 +18,6 @@ export interface ScriptParts {
   /** The options after `combineOptions`. */
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
-  /**
-   * Names what the script needs protocol level 2 for. No agent reads this any more, but the previous release writes it
-   * into the plan, and agents recognise their own script by the hash of its plan.
-   */
-  readonly levelTwo?: readonly string[];
   /** Only under `loadswarm k6` do VUs ramp exactly as in k6. Elsewhere the key would change the plan's hash. */
   readonly isK6Command?: boolean;
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
@@ -57,37 +51,16 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   const timeoutOf = (phase: string, isSkipped: unknown): unknown =>
     functions.includes(phase) && isSkipped !== true ? (options[`${phase}Timeout`] ?? PHASE_TIMEOUT) : undefined;
   const thresholds = options.noThresholds === true ? undefined : thresholdsOf(options, warn);
-  const selectsByNewTags = Object.keys(thresholds ?? {}).some((each) => needsLevelTwo(each, options, scenarios));
-  const levelTwo = [
-    ...(parts.levelTwo ?? []),
-    ...(certificatesByHost ? ["several client certificates"] : []),
-    ...(selectsByNewTags ? ["a threshold that selects by a tag of a VU or of a response"] : []),
-  ];
   const script = {
     bundle: addFile("(compiled script)", parts.bundle),
     env,
     setupTimeout: timeoutOf("setup", options.noSetup),
     teardownTimeout: timeoutOf("teardown", options.noTeardown),
     metrics,
-    levelTwo: levelTwo.join("\n") || undefined,
     options: { ...visible, certificatesByHost, rampsAsK6: (parts.isK6Command && hasRamp(scenarios)) || undefined },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
-}
-
-const RESPONSE_TAGS = "status expected_response error error_code proto tls_version ocsp_status ip".split(" ");
-
-/** Returns true if the previous release names such a selector in `levelTwo`. */
-function needsLevelTwo(selector: string, options: Readonly<Entries>, scenarios: Entries): boolean {
-  const read = readSelector(selector, { isKnown: () => true });
-  if (!read.ok) return false;
-  const { metric, tags } = read.value;
-  const names = Object.keys(tags).filter((name) => name !== "scenario" && name !== "group");
-  if (!BY_SCENARIO_ONLY.includes(metric)) return names.includes("ocsp_status");
-  if (metric.startsWith("http_req_")) return names.some((name) => RESPONSE_TAGS.includes(name));
-  const fixed = [options, ...(Object.values(scenarios) as Entries[])].flatMap((each) => Object.keys(each.tags ?? {}));
-  return metric.startsWith("iteration") && names.some((name) => !fixed.includes(name));
 }
 
 function hasRamp(scenarios: Entries): boolean {

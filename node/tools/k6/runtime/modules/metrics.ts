@@ -22,13 +22,12 @@ export function metricsModule(vu: Vu): object {
   };
 }
 
-function declare({ metrics, source }: Script, name: string, type: CustomMetricType, isTime: boolean): void {
+function declare({ metrics }: Script, name: string, type: CustomMetricType, isTime: boolean): void {
   const builtIn = Object.hasOwn(METRICS, name) ? METRICS[name as keyof typeof METRICS] : SCRIPT_METRICS.get(name);
   const known = metrics.get(name)?.type ?? builtIn;
   if (known !== undefined && known !== type)
     throw new Error(`metric '${name}' already exists but with type ${known}, instead of ${type}`);
   if (metrics.has(name)) return;
-  if (builtIn !== undefined) source.findings?.levelTwo.add("a custom metric with the name of a built-in one");
   if (!METRIC_NAME.test(name)) {
     throw new Error(
       `Invalid metric name: '${name}'. Metric names must only include up to 128 ASCII letters, numbers, or ` +

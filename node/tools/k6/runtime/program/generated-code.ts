@@ -2,7 +2,7 @@
 // is not compiled, so it cannot wait for a blocking call.
 
 import { compileFunction } from "node:vm";
-import { LEVEL_TWO, type VuHost } from "../contract.ts";
+import type { VuHost } from "../contract.ts";
 
 type Globals = Record<string, unknown>;
 
@@ -25,12 +25,10 @@ export function scopeOf(globals: Globals, fallback: Readonly<Globals> = {}): obj
   });
 }
 
-export function codeMakersOf(hostOf: () => Pick<VuHost, "globals" | "findings">, fallback?: Globals): Globals {
+export function codeMakersOf(hostOf: () => Pick<VuHost, "globals">, fallback?: Globals): Globals {
   function inScope(expression: string): unknown {
-    const { globals, findings } = hostOf();
-    findings?.levelTwo.add(LEVEL_TWO.generatedCode);
     const enclose = compileFunction(`with (scope) return ${expression};`, ["scope"], { filename: "generated" });
-    return enclose(scopeOf(globals, fallback));
+    return enclose(scopeOf(hostOf().globals, fallback));
   }
   function makeFunction(...parts: unknown[]): unknown {
     const texts = parts.map(String);

@@ -16,7 +16,7 @@ const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigU
 const STANDARD_OBJECTS = Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)]));
 
 /** The VU that began last. There is no other while the publisher runs the init code, or `handleSummary` runs. */
-export const latest: { host: Pick<VuHost, "globals" | "findings"> } = { host: { globals: {} } };
+export const latest: { host: Pick<VuHost, "globals"> } = { host: { globals: {} } };
 
 /** A VU that may make code in an iteration has its own `Function` and `eval`. These serve all other uses. */
 const SHARED_MAKERS = codeMakersOf(() => latest.host, STANDARD_OBJECTS);

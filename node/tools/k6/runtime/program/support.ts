@@ -2,7 +2,7 @@
 // to more than the script could reach anyway.
 
 import { posix } from "node:path";
-import { andThen, LazyFields, LEVEL_TWO, suspension, type VuHost } from "../contract.ts";
+import { andThen, LazyFields, suspension, type VuHost } from "../contract.ts";
 import { AsyncFrame, Frame } from "./frame.ts";
 import { codeMakersOf } from "./generated-code.ts";
 import { type Callable, newPromise, waitingVersionOf } from "./natives.ts";
@@ -54,7 +54,7 @@ export class Support {
       if (!isRelative && !/^(k6(\/|$)|\/|file:|https:)/.test(text)) return fallback(text);
       const name = isRelative ? `./${posix.join(folder, text)}` : text;
       if (this.required !== undefined && Object.hasOwn(this.required, name)) return this.required[name]!();
-      this.#host.findings?.missing.add(name);
+      this.#host.missingModules?.add(name);
       return fallback(text);
     };
   }
@@ -90,8 +90,7 @@ export class Support {
 
   /** Gives the VU a constructor of its own, such as `Date`, whose functions it may replace. */
   own(name: string): unknown {
-    const { globals, findings } = this.#host;
-    findings?.levelTwo.add(LEVEL_TWO.replacedMethod);
+    const { globals } = this.#host;
     if ((globals[name] ?? STANDARD[name]) === STANDARD[name])
       Object.defineProperty(globals, name, { value: withOwnProperties(STANDARD[name] as object), writable: true });
     return globals[name];
@@ -99,7 +98,6 @@ export class Support {
 
   /** Precedes the replacement of a method of a standard prototype. */
   replacing(type: string, name: string): void {
-    this.#host.findings?.levelTwo.add(LEVEL_TWO.replacedMethod);
     keepOriginal((STANDARD[type] as Callable).prototype as object, name);
   }
 

@@ -3,7 +3,7 @@
 import { unpacked } from "../../../../common/packed-json.ts";
 import type { LogLine, RunResources } from "../../../../engine/base/resources.ts";
 import type { CustomMetricType } from "../../../../plan/types.ts";
-import type { Bundle, Findings } from "../contract.ts";
+import type { Bundle } from "../contract.ts";
 import { Program } from "../program/program.ts";
 import { MAX_CACHED_ERRORS } from "./limits.ts";
 import { type VuOptions, vuOptionsOf } from "./options.ts";
@@ -16,7 +16,7 @@ export interface ScriptSource {
   readonly resources: RunResources;
   /** True while the publisher inspects the script. */
   readonly isInspected: boolean;
-  readonly findings?: Findings;
+  readonly missingModules?: Set<string>;
   /** Returns the bytes of a file, or throws. */
   readFile(path: string): Uint8Array;
 }

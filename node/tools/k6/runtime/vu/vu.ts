@@ -3,7 +3,7 @@
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
 import type { Session } from "../../../../engine/session/session.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
-import type { Findings, VuHost } from "../contract.ts";
+import type { VuHost } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { CANCELLED, EventLoop, type LoopOwner } from "./event-loop.ts";
 import { metadataOf } from "./metadata.ts";
@@ -73,8 +73,8 @@ export class Vu implements VuHost, LoopOwner {
     return this.#instance.exports;
   }
 
-  get findings(): Findings | undefined {
-    return this.script.source.findings;
+  get missingModules(): Set<string> | undefined {
+    return this.script.source.missingModules;
   }
 
   /** True while the init code, an iteration or a phase is under way. */

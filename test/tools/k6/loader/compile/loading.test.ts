@@ -9,12 +9,12 @@ import { write } from "./harness.ts";
 async function load(files, env = []) {
   const lines = [];
   const context = { env: {}, warn() {}, log: ({ text }) => lines.push(text) };
-  const { document } = await loadScript(write(files), { env }, context);
-  return { lines, features: JSON.parse(document).script.levelTwo };
+  await loadScript(write(files), { env }, context);
+  return lines;
 }
 
 it("bundles a module whose name the init code computes, and logs once", async () => {
-  const { lines, features } = await load(
+  const lines = await load(
     {
       "main.js": `import { setting } from "./lib/load.js"; console.log("before"); console.log(setting(__ENV.NAME).n);
       export default () => {};`,
@@ -24,7 +24,6 @@ it("bundles a module whose name the init code computes, and logs once", async ()
     ["NAME=./prod.json"],
   );
   assert.deepEqual(lines, ["before", "7"]);
-  assert.match(features, /computed name/);
 });
 
 it("refuses an extension only if a scenario of the run uses it", async () => {
@@ -33,6 +32,6 @@ it("refuses an extension only if a scenario of the run uses it", async () => {
       export const handleSummary = () => new Function("return {}")();
       export const options = { scenarios: { s: { executor: "shared-iterations", exec: __ENV.EXEC } } };`,
   };
-  assert.equal((await load(files, ["EXEC=api"])).features, undefined);
+  await assert.doesNotReject(load(files, ["EXEC=api"]));
   await assert.rejects(load(files, ["EXEC=db"]), { code: "PLAN_INVALID", message: /^main\.js:1:17: .*extension/ });
 });

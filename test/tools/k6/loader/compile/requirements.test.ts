@@ -110,30 +110,3 @@ describe("a module that agents lack", () => {
     assert.match((await run(await compile({ "main.js": script }))).error, /browser tests are not supported/);
   });
 });
-
-describe("protocol level 2", () => {
-  const library = `const made = {}; made.fill = (text) => new Function(text); export const fill = (text) => made.fill(text);`;
-  for (const [body, feature] of [
-    [`fill("");`, /new Function/],
-    [`eval("1");`, /eval/],
-    [`new TextEncoder();`, /TextEncoder/],
-    [`log(http.get(1).ocsp.status);`, /ocsp/],
-    [`const response = http.get(1); log({ ...response });`, /response/],
-    [`Date.prototype.toJSON = () => "";`, /built-in/],
-    [`const F = Function; try { log(F.prototype, F.call.bind(log)); } catch { F("r", "x = r"); }`, /new Function/],
-    [`const F = Function; try { log(F.prototype, F.call.bind(log)); } catch { Function("r", "x = r"); }`, null],
-    [`if (typeof TextEncoder !== "undefined") new TextEncoder();`, null],
-    [`if (!String.prototype.trim) String.prototype.trim = () => "";`, null],
-    [
-      `Function("return this")(); log(Function.prototype, { ...log }); function* g(x = sleep(1)) { yield sleep(x); }`,
-      null,
-    ],
-  ]) {
-    it(`is ${feature === null ? "not " : ""}needed by: ${body}`, async () => {
-      const main = `import { fill } from "./lib.js"; export const handleSummary = () => fill(""); ${scriptOf(body)}`;
-      const { levelTwo } = await compileScript(write({ "main.js": main, "lib.js": library }));
-      assert.equal(levelTwo.length, feature === null ? 0 : 1);
-      if (feature !== null) assert.match(levelTwo[0], feature);
-    });
-  }
-});

@@ -122,18 +122,3 @@ describe("an error names its option", () => {
     });
   });
 });
-
-it("needs later agents only for a threshold whose tags those of release 0.2.0 do not record", () => {
-  const needs = (selector) => {
-    const scenarios = { a: { ...ONE.a, tags: { team: "x" } } };
-    const { script } = translate({ scenarios, tags: { site: "y" }, thresholds: { [selector]: ["max<1"] } });
-    return script.levelTwo !== undefined;
-  };
-  const later = ["iteration_duration{kind:x}", "http_req_blocked{status:200}", "http_req_duration{ocsp_status:good}"];
-  const any = [
-    "iteration_duration{team:x,site:y,scenario:a}",
-    "http_req_blocked{kind:x}",
-    "http_req_waiting{status:200}",
-  ];
-  assert.deepEqual([...later, ...any].filter(needs), later);
-});
