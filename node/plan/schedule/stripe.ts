@@ -16,6 +16,8 @@ export const CIRCLE = 2 ** 32;
 export interface Stripe {
   readonly low: number;
   readonly width: number;
+  /** The stripe of a load thread is a part of this one, which is its agent's. */
+  readonly within?: Stripe;
 }
 
 /** Returns x(k), the position of arrival k on the circle. The result is exact for 0 <= k < 2^53. */
