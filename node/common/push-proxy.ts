@@ -59,7 +59,8 @@ export async function tunnel(proxy: string, { hostname, port, protocol }: URL, s
   const headers = { host, ...(username !== "" && { "proxy-authorization": `Basic ${login}` }) };
   const client = new (undici().Client)(origin, { allowH2: false });
   const { statusCode, socket } = await client.connect({ path: host, headers, signal }).finally(() => client.destroy());
-  if (statusCode === 200) return socket as Socket;
+  // Any 2xx status opens the tunnel (RFC 9110, 9.3.6).
+  if (statusCode >= 200 && statusCode < 300) return socket as Socket;
   socket.on("error", () => undefined).destroy();
   throw new Error(`the proxy ${new URL(proxy).host} responded with ${statusCode}`);
 }

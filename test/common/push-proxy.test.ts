@@ -9,7 +9,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { it } from "node:test";
 import { checkRemoteWrite } from "../../node/agent/config/remote-write-config.ts";
-import { proxyFor } from "../../node/common/push-proxy.ts";
+import { proxyFor, tunnel } from "../../node/common/push-proxy.ts";
 import { Collector } from "../../node/outputs/otlp/collector.ts";
 import { GrpcCollector } from "../../node/outputs/otlp/grpc-collector.ts";
 import { tokenService } from "../../node/outputs/remote-write/cloud-credentials.ts";
@@ -96,3 +96,12 @@ for (const [name, send] of Object.entries(SENDERS)) {
     });
   }
 }
+
+it("takes any 2xx response to CONNECT as an open tunnel", async (t) => {
+  const proxy = createServer().on("connect", (_, socket) => socket.end("HTTP/1.1 201 Created\r\n\r\nhello"));
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const url = `http://127.0.0.1:${proxy.address().port}`;
+  const socket = await tunnel(url, new URL(url), t.signal);
+  assert.equal(Buffer.concat(await socket.toArray()).toString(), "hello");
+});
