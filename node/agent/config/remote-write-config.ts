@@ -57,7 +57,7 @@ export interface CheckedRemoteWrite {
   readonly maxAgeMs: number;
 }
 
-/** Dashboards read gauges with `last_over_time(x[15s])`, so two push intervals must fit into 15 s. */
+/** A longer interval lowers the samples that a receiver counts, and widens the windows of the dashboards. */
 export const REMOTE_WRITE_DEFAULTS = {
   intervalMs: 5000,
   protocol: "auto",
@@ -100,9 +100,13 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
     },
     intervalMs: config.intervalMs,
     protocol: oneOf(config.protocol, ["auto", "1.0", "2.0"], "--remote-write-protocol"),
-    histograms: oneOf(config.histograms, ["native", "classic"], "--remote-write-histograms"),
+    histograms: checkHistograms(config.histograms),
     maxAgeMs: config.maxAgeMs,
   };
+}
+
+export function checkHistograms(kind: string): HistogramMode {
+  return oneOf(kind, ["native", "classic"], "--remote-write-histograms");
 }
 
 export function checkDetail(detail: string): Detail | "auto" {

@@ -9,7 +9,7 @@ import type { NetworkCounters } from "../../mesh/network.ts";
 import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
-import { type Detail, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
+import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
@@ -51,9 +51,6 @@ export interface MetricsSources {
   /** Gathers the thresholds and per-step results of a run from the whole swarm. */
   summary(run: string): Promise<SwarmResults>;
 }
-
-/** In a larger swarm, metrics omit request and check names. One Prometheus easily holds 500 agents of 250 series. */
-export const LEAN_ABOVE_MEMBERS = 500;
 
 /**
  * A run's final values are exported for this long after it ends, so that every dashboard query window includes them.

@@ -29,7 +29,7 @@ import {
   SECRETS_DIR,
 } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
-import { PUSH } from "./push-options.ts";
+import { PUSH, PUSH_VOLUME } from "./push-options.ts";
 
 const [ENVIRONMENT, ...ARTILLERY_INPUTS] = ARTILLERY_OPTIONS;
 const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;
@@ -370,6 +370,7 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "size of a node's connection tracking table",
       },
+      ...PUSH_VOLUME,
       ...ITERATION_OPTIONS,
       ...INPUTS,
       JSON_FLAG,

@@ -104,6 +104,14 @@ export const PUSH = [
   },
 ] as const satisfies readonly OptionSpec[];
 
+const VOLUME_NAMES = ["remote-write-interval", "remote-write-histograms", "metrics-detail"] as const;
+
+/** These options decide how many series and samples agents push. */
+export const PUSH_VOLUME = PUSH.filter(
+  (spec): spec is Extract<(typeof PUSH)[number], { name: (typeof VOLUME_NAMES)[number] }> =>
+    VOLUME_NAMES.some((name) => name === spec.name),
+);
+
 type PushValues = Values<CommandSpec & { readonly options: typeof PUSH }>;
 
 /** Converts the metrics export options to the corresponding part of an agent's configuration. */

@@ -1,9 +1,9 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../engine/limits.ts";
-import { MAX_SERIES } from "../../metrics/catalogue/cardinality.ts";
 import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
+import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
 
 /** A workload is all that the estimate knows about a test. */
 export interface Workload {
@@ -11,6 +11,7 @@ export interface Workload {
   readonly cost: Cost;
   /** This is the number of request steps in the plan. */
   readonly steps: number;
+  readonly scenarios: number;
   /** The test allows this many workers on an agent. Null leaves the number to the agent. */
   readonly maxWorkers: number | null;
 }
@@ -54,11 +55,7 @@ export interface Capacity {
     readonly memoryMiB: number;
     readonly megabitsPerSecond: number;
   };
-  readonly metrics: {
-    readonly seriesPerAgent: number;
-    readonly samplesPerSecond: number;
-    readonly bytesPerSecond: number;
-  };
+  readonly metrics: Pushes;
   /** The limits are sorted by utilisation, highest first. */
   readonly limits: readonly Limit[];
 }
@@ -88,17 +85,8 @@ const AGENT_MIB = 130;
  */
 const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;
-/** An agent pushes about this many series by remote write, and fewer in swarms above `LEAN_ABOVE_AGENTS`. */
-const SERIES = 250;
-/** A large plan gives about this many series for each request step, up to the limit of a push. */
-const STEP_SERIES = 10;
-const LEAN_SERIES = 100;
-const LEAN_ABOVE_AGENTS = 500;
-const PUSH_EVERY_S = 5;
-/** One series takes this many bytes in a compressed push. */
-const SERIES_BYTES = 36;
 
-export function capacityFor(workload: Workload, machines: Machines): Capacity {
+export function capacityFor(workload: Workload, machines: Machines, push: PushSettings = {}): Capacity {
   const { demand, cost, steps, maxWorkers } = workload;
   const workers = Math.min(Math.max(1, machines.nodeCores - RESERVED_CORES), maxWorkers ?? Infinity);
   const agents = machines.nodes ?? minAgentsFor(workload, machines, workers);
@@ -106,9 +94,6 @@ export function capacityFor(workload: Workload, machines: Machines): Capacity {
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
   const iterationsKiB = (cost.vuKiB * demand.iterationsInFlight) / agents;
   const memoryMiB = AGENT_MIB + cost.runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
-  const namedSeries = Math.min(MAX_SERIES, Math.max(SERIES, STEP_SERIES * steps));
-  const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : namedSeries;
-  const samplesPerSecond = (seriesPerAgent * agents) / PUSH_EVERY_S;
   return {
     agents,
     workers,
@@ -119,7 +104,7 @@ export function capacityFor(workload: Workload, machines: Machines): Capacity {
       memoryMiB: Math.ceil(memoryMiB / HEADROOM / 128) * 128,
       megabitsPerSecond: megabits(demand, machines) / agents,
     },
-    metrics: { seriesPerAgent, samplesPerSecond, bytesPerSecond: samplesPerSecond * SERIES_BYTES },
+    metrics: pushesOf({ ...push, agents, workers, test: workload }),
     limits,
   };
 }

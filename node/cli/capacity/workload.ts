@@ -12,6 +12,7 @@ export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Giv
     demand: peakDemand(plan, latencyMs, cost.pool, given),
     cost,
     steps: Math.max(requestsOf(plan).length, plan.scenarios.length),
+    scenarios: plan.scenarios.length,
     maxWorkers: cost.processes?.maxPerAgent(plan) ?? null,
   };
 }

@@ -1,10 +1,12 @@
 // `loadswarm plan-capacity` estimates how many agents a plan needs and which limit it reaches first.
 
+import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
 import { EXIT } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit, snatPortsOf, type Workload } from "../capacity/capacity.ts";
+import { pushesSentence } from "../capacity/pushes.ts";
 import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
@@ -39,7 +41,12 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     conntrack: values.conntrack,
     snatPorts: values["snat-ports"],
   };
-  const capacity = capacityFor(workload, machines);
+  const push = {
+    intervalMs: values["remote-write-interval"],
+    histograms: checkHistograms(values["remote-write-histograms"]),
+    detail: checkDetail(values["metrics-detail"]),
+  };
+  const capacity = capacityFor(workload, machines, push);
   const snatPorts = Math.ceil(snatPortsOf(demand, machines, capacity.agents));
   if (machines.snatPorts === null && snatPorts > MIN_SNAT_PORTS && plan.targets.some((each) => !PRIVATE.test(each))) {
     assumptions.push(
@@ -51,7 +58,9 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
       ? `${JSON.stringify({ demand, ...capacity, assumptions })}\n`
       : text(file, workload, capacity, values["node-cores"]),
   );
-  if (!values.json) for (const assumption of assumptions) io.stdout.write(`  note: ${assumption}\n`);
+  const pushes = pushesSentence({ ...push, agents: capacity.agents, workers: capacity.workers, test: workload });
+  if (!values.json)
+    for (const note of [...assumptions, `with remote write, ${pushes}`]) io.stdout.write(`  note: ${note}\n`);
   return capacity.fits ? EXIT.pass : EXIT.rateNotMet;
 }
 

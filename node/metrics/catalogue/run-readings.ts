@@ -20,6 +20,9 @@ export interface RunNames {
  */
 export type Detail = "full" | "lean";
 
+/** In a larger swarm, metrics omit request and check names. One Prometheus easily holds 500 agents of 250 series. */
+export const LEAN_ABOVE_MEMBERS = 500;
+
 type Add = (meter: Meter, labels: readonly string[], value: number | SketchData, tags?: readonly Label[]) => void;
 
 /** Requests and checks have these tags by themselves. The catalogue has labels for them, or leaves them out. */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { AgentMetrics, LEAN_ABOVE_MEMBERS } from "../../../node/agent/metrics/agent-metrics.ts";
+import { AgentMetrics } from "../../../node/agent/metrics/agent-metrics.ts";
 import type { SwarmResults } from "../../../node/agent/metrics/swarm-metrics.ts";
 import { nothingDropped } from "../../../node/core/dropped.ts";
 import type { MemberShare } from "../../../node/core/events.ts";
@@ -10,6 +10,7 @@ import type { RunRecord } from "../../../node/core/records.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { type Measured, RunReport } from "../../../node/engine/recording/report.ts";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
+import { LEAN_ABOVE_MEMBERS } from "../../../node/metrics/catalogue/run-readings.ts";
 import { EMPTY_SKETCH, sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 import type { Threshold } from "../../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";

@@ -245,7 +245,8 @@ describe("each tool has its own cost", () => {
 
 describe("capacity", () => {
   const { cost } = toolOf({ kind: "flow" });
-  const sized = (demand, machines, steps = 1) => capacityFor({ demand, cost, steps, maxWorkers: null }, machines);
+  const sized = (demand, machines, steps = 1) =>
+    capacityFor({ demand, cost, steps, scenarios: 1, maxWorkers: null }, machines);
   const machines: Machines = {
     nodeCores: 16,
     nodes: null,
@@ -314,12 +315,13 @@ describe("capacity", () => {
   it("the steps of a large plan count towards memory and series", () => {
     const [small, large] = [1, 5000].map((steps) => sized(demand, { ...machines, nodes: 200 }, steps));
     assert.deepEqual([small.perAgent.memoryMiB, large.perAgent.memoryMiB], [640, 2944]);
-    assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [250, 1000]);
+    assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [121, 1000]);
   });
 
   it("a swarm of a thousand agents pushes fewer series per agent", () => {
-    assert.equal(sized(demand, { ...machines, nodes: 200 }).metrics.samplesPerSecond, 10_000);
-    assert.equal(sized(demand, { ...machines, nodes: 1000 }).metrics.seriesPerAgent, 100);
+    const [full, lean] = [200, 1000].map((nodes) => sized(demand, { ...machines, nodes }, 50).metrics);
+    assert.equal(full.samplesPerMinute, 200 * 12 * full.seriesPerAgent);
+    assert.ok(lean.seriesPerAgent < full.seriesPerAgent / 2);
   });
 });
 
@@ -359,6 +361,16 @@ describe("loadswarm plan-capacity", () => {
     assert.match(given.out, /set: --requests-per-core/);
     assert.doesNotMatch(given.out, /assumed to send/);
     assert.doesNotMatch(assumed.out + given.out, /measured/);
+  });
+
+  it("says what the swarm pushes, which quota that exceeds, and which option lowers it", async () => {
+    const flags = ["--nodes", "200", "--remote-write-histograms", "classic"];
+    const { out } = await run(1000, ...flags);
+    assert.match(out, /200 agents push about 63,000 series and 750,000 samples a minute, which exceeds .* of Mimir;/);
+    assert.match(out, /--remote-write-interval 15s lowers the samples to 250,000\n/);
+    const slower = await run(1000, ...flags, "--remote-write-interval", "15s");
+    assert.match(slower.out, /250,000 samples a minute; --remote-write-interval 30s lowers/);
+    assert.match((await run(1000, "--metrics-detail", "some")).err, /--metrics-detail/);
   });
 
   it("rejects nodes with zero cores", async () => {
