@@ -29,6 +29,7 @@ export interface PreparationOptions {
   readonly secrets: SecretsDirectory;
   readonly zone: string;
   readonly log: Logger;
+  publishedAtMs(run: string): number;
   /** Reports that the agent is ready for a run, or why it is not. A refusal may be followed by readiness. */
   prepared(run: string, refusal: string | null): void;
 }
@@ -106,7 +107,8 @@ export class Preparations {
     };
     for (;;) {
       try {
-        preparation.inputs = await this.#gather(wanted, signal, refuse);
+        const inputs = await this.#gather(wanted, signal, refuse);
+        preparation.inputs = { ...inputs, publishedAtMs: this.#options.publishedAtMs(run) };
         signal.throwIfAborted();
         await this.#options.engine.prepareRun(run, wanted.plan, preparation.inputs);
         break;

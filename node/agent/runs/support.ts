@@ -53,6 +53,7 @@ export class RunSupport {
       secrets: new SecretsDirectory(config.secretsDir, config.ownKeyFiles),
       zone: config.zone,
       log,
+      publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });
     this.work = new RunWork({

@@ -14,6 +14,8 @@ export interface RunInputs {
   readonly hasSamples?: boolean;
   /** The zone of this agent. It is empty or absent if the agent has none. */
   readonly zone?: string;
+  /** The time at which the run was published. All agents can derive the same random numbers from it. */
+  readonly publishedAtMs?: number;
 }
 
 export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };

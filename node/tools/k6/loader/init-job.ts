@@ -24,6 +24,8 @@ export interface InitOutput extends Inspection {
   readonly read: readonly string[];
   /** With `mustRepeat`, these options had another value when the init code ran again. */
   readonly unsteady: readonly string[];
+  /** With `mustRepeat`, these SharedArrays had other rows. */
+  readonly unsteadyArrays: readonly string[];
 }
 
 /** The second run of the init code sees a clock that is ahead by more than a year, a day, an hour and so on. */
@@ -40,7 +42,12 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const unsteady = Object.keys(inspection.options).filter(
     (name) => !isDeepStrictEqual(inspection.options[name], again.options[name]),
   );
-  return { ...inspection, read: [...read], unsteady };
+  const unsteadyArrays = [...inspection.arrays]
+    .filter(([name, rows]) => !isDeepStrictEqual(rows, again.arrays.get(name)))
+    .map(([name]) => name);
+  // Rows would make the plan differ from that of an agent of the previous release, which would then run beside it.
+  const arrays = mustRepeat ? new Map() : inspection.arrays;
+  return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
 }
 
 /**

@@ -25,6 +25,7 @@ import { OpenedFiles } from "./opened-files.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
 import { OptionError } from "./options/values.ts";
+import { withSharedArrays } from "./shared-arrays.ts";
 
 export interface LoadedScript extends LoadedPlan {
   readonly hasHandleSummary: boolean;
@@ -88,7 +89,8 @@ export async function loadScript(
     );
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
-    const parts = { name, bundle, env, options, functions, metrics, opened: opened.contents };
+    const withRows = withSharedArrays({ bundle, opened: opened.contents }, init, warnOf);
+    const parts = { name, env, options, functions, metrics, ...withRows };
     const loaded = planOf(file, { ...parts, isK6Command: flags.k6 !== undefined }, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),

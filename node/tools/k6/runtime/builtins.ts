@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 import { httpModule } from "./http/module.ts";
 import type { BuiltInModule } from "./modules.ts";
-import { dataModule } from "./modules/data.ts";
+import { dataModule, sharedArray } from "./modules/data.ts";
 import { executionModule } from "./modules/execution.ts";
 import { addGlobals, openablePath, webCryptoOf } from "./modules/globals.ts";
 import { k6Module } from "./modules/k6.ts";
@@ -22,9 +22,10 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/data": dataModule,
   "k6/encoding": () => ({ ...(require("./encoding.ts") as typeof import("./encoding.ts")).ENCODING_MODULE }),
   "k6/execution": executionModule,
-  "k6/experimental/csv": () => ({
-    ...(require("./experimental/csv.ts") as typeof import("./experimental/csv.ts")).CSV_MODULE,
-  }),
+  "k6/experimental/csv"(vu) {
+    const { createCsvModule } = require("./experimental/csv.ts") as typeof import("./experimental/csv.ts");
+    return createCsvModule((name, build) => sharedArray(vu.script, name, build));
+  },
   "k6/experimental/fs"(vu) {
     const { createFsModule } = require("./experimental/fs.ts") as typeof import("./experimental/fs.ts");
     return createFsModule((path) => vu.script.source.readFile(openablePath(vu, path)));

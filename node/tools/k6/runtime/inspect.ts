@@ -8,6 +8,8 @@ import { NO_RESOURCES } from "./load-script.ts";
 import { Script } from "./vu/script.ts";
 import { outcomeOf, Vu } from "./vu/vu.ts";
 
+const ZONE = "LOADSWARM_ZONE";
+
 export interface Inspection {
   /** The exported `options` as JSON data. It is empty if the script exports none. */
   readonly options: Readonly<Record<string, unknown>>;
@@ -18,6 +20,10 @@ export interface Inspection {
   readonly timeMetrics: readonly string[];
   /** The paths that the script passed to `open`. Each must become a key of `Plan.files`. */
   readonly files: readonly string[];
+  /** The rows of each SharedArray as a file, by the array's name. */
+  readonly arrays: ReadonlyMap<string, Uint8Array>;
+  /** These SharedArrays are left out, because they may depend on values that only the agents have. */
+  readonly arraysOfAgents: readonly string[];
   /** The reason that the init code gave to `test.abort()`, or null. The other fields are then incomplete. */
   readonly abortReason: string | null;
   /** The script must be compiled again with these modules, if there are any. The other fields are then incomplete. */
@@ -41,7 +47,18 @@ export async function inspectScript(
   };
   const resources = { ...NO_RESOURCES, log };
   const missingModules = new Set<string>();
-  const script = new Script({ bundle, env, options: {}, isInspected: true, missingModules, resources, readFile });
+  const arrays = new Map<string, Uint8Array>();
+  const arraysOfAgents: string[] = [];
+  const script: Script = new Script({
+    bundle,
+    env: watchingZone(env, () => (script.hasReadAgentValue ||= script.mentions(ZONE))),
+    options: {},
+    isInspected: true,
+    missingModules,
+    resources,
+    readFile,
+    onRows: (name, rows) => void (script.hasReadAgentValue ? arraysOfAgents.push(name) : arrays.set(name, rows)),
+  });
   const vu = new Vu(script, 0, BUILTINS);
   const outcome = await outcomeOf((listener) => vu.init(listener));
   if (outcome.kind === "threw" && missingModules.size === 0) throw new Error(outcome.text);
@@ -53,9 +70,25 @@ export async function inspectScript(
     metrics: Object.fromEntries(metrics.map(([name, { type }]) => [name, type])),
     timeMetrics: metrics.filter(([, { isTime }]) => isTime).map(([name]) => name),
     files: [...files.keys()],
+    arrays,
+    arraysOfAgents,
     abortReason: outcome.kind === "returned" ? null : outcome.text,
     missing: [...missingModules],
   };
+}
+
+/** Calls `onRead` when the script reads the variable with the agent's zone, or copies all variables. */
+function watchingZone<Env extends object>(env: Env, onRead: () => void): Env {
+  return new Proxy(env, {
+    get(target, name) {
+      if (name === ZONE) onRead();
+      return Reflect.get(target, name);
+    },
+    ownKeys(target) {
+      onRead();
+      return Reflect.ownKeys(target);
+    },
+  });
 }
 
 function optionsOf(exported: unknown, script: Script): Inspection["options"] {

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { md4 } from "../../../../node/tools/k6/runtime/crypto/md4.ts";
 import { ENCODING_MODULE } from "../../../../node/tools/k6/runtime/encoding.ts";
-import { CSV_MODULE } from "../../../../node/tools/k6/runtime/experimental/csv.ts";
+import { createCsvModule } from "../../../../node/tools/k6/runtime/experimental/csv.ts";
 import { File } from "../../../../node/tools/k6/runtime/experimental/fs.ts";
 import { parseHTML } from "../../../../node/tools/k6/runtime/html/selection.ts";
+import { sharedArray } from "../../../../node/tools/k6/runtime/modules/data.ts";
 import { forSeeds } from "../../../support/random.ts";
 
 const textFrom = (random, parts) => Array.from({ length: random.integer(0, 20) }, () => random.pick(parts)).join("");
@@ -52,7 +53,9 @@ it("a link has the parts that URL finds in it", () => {
 
 it("VUs share the records of a CSV file, and none can change them", async () => {
   const bytes = new TextEncoder().encode('\uFEFFname;city\r\nada;"Oslo; NO"\r\n\r\n');
-  const read = () => CSV_MODULE.parse(new File("users.csv", bytes), { delimiter: ";", asObjects: true });
+  const script = { sharedArrays: new Map(), source: { resources: { files: {} }, isInspected: true } };
+  const csv = createCsvModule((name, build) => sharedArray(script, name, build));
+  const read = () => csv.parse(new File("users.csv", bytes), { delimiter: ";", asObjects: true });
   const records = await read();
   assert.deepEqual(records, [{ name: "ada", city: "Oslo; NO" }]);
   assert.equal(await read(), records);

@@ -14,7 +14,7 @@ interface Options {
 
 type CsvRecord = Readonly<string[] | Record<string, string>>;
 
-/** The VUs of a thread share the records of a file, as they share a SharedArray. */
+/** The parsers of a thread share the records of a file. */
 const recordsByFile = new WeakMap<ArrayBufferLike, Map<string, readonly CsvRecord[]>>();
 
 function parseRecords(bytes: Uint8Array, options: Options): readonly CsvRecord[] {
@@ -31,9 +31,13 @@ function parseRecords(bytes: Uint8Array, options: Options): readonly CsvRecord[]
   return Object.freeze(chosen.map((line) => Object.freeze(asObjects ? objectOf(line) : line)));
 }
 
-function recordsOf(file: unknown, options: Options | null | undefined): readonly CsvRecord[] {
+function bytesOf(file: unknown): Uint8Array {
   if (!(file instanceof File)) throw new TypeError("the first argument must be a file of k6/experimental/fs");
-  const bytes = unreadBytes(file);
+  return unreadBytes(file);
+}
+
+function recordsOf(file: unknown, options: Options | null | undefined): readonly CsvRecord[] {
+  const bytes = bytesOf(file);
   const parsed = recordsByFile.getOrInsertComputed(bytes.buffer, () => new Map());
   return parsed.getOrInsertComputed(JSON.stringify([bytes.byteOffset, options]), () =>
     parseRecords(bytes, options ?? {}),
@@ -54,4 +58,12 @@ class Parser {
   }
 }
 
-export const CSV_MODULE = { parse: async (file: unknown, options?: Options) => recordsOf(file, options), Parser };
+/** As in k6, `parse` gives a SharedArray. `share` returns the one of a name, and builds it if it is new. */
+export function createCsvModule(share: (name: string, build: () => unknown) => unknown) {
+  const parseFile = async (file: unknown, options?: Options): Promise<unknown> => {
+    const bytes = bytesOf(file);
+    const name = `csv.parse(${JSON.stringify([(file as File).path, bytes.length, options])})`;
+    return share(name, () => parseRecords(bytes, options ?? {}));
+  };
+  return { parse: parseFile, Parser };
+}

@@ -1,7 +1,16 @@
-// The module `k6/data`. A SharedArray is built once in each thread, and its VUs share it frozen.
+// The module `k6/data`. The function of a SharedArray runs where the script is published, and its rows are one of the
+// run's files. If a plan has no such file, each thread runs the function with the same random numbers.
 
+import { createCipheriv, hash } from "node:crypto";
 import { andThen, isAsyncFunction } from "../contract.ts";
+import type { Script } from "../vu/script.ts";
 import type { Vu } from "../vu/vu.ts";
+import { ROWS_KEY, readRows, writeRows } from "./data-rows.ts";
+
+export { deepFrozen } from "./data-rows.ts";
+
+/** Random bytes are made in blocks of this size, which has room for a whole number of draws. */
+const BLOCK = Buffer.alloc(6 * 1024);
 
 export function dataModule(vu: Vu): object {
   function SharedArray(name: unknown, build: unknown): unknown {
@@ -12,22 +21,44 @@ export function dataModule(vu: Vu): object {
       throw new Error("SharedArray constructor does not support async functions as second argument");
     if (typeof build !== "function")
       throw new Error("a function is expected as the second argument of SharedArray's constructor");
-    const { sharedArrays } = vu.script;
-    const keep = (items: unknown): unknown => {
-      if (!Array.isArray(items)) throw new Error("only arrays can be made into SharedArray");
-      // As in k6, the items keep only what JSON can hold.
-      const copy = Array.from(items, (item): unknown => JSON.parse(JSON.stringify(item) ?? "null"));
-      sharedArrays.set(key, deepFrozen(copy));
-      return copy;
-    };
-    return sharedArrays.get(key) ?? andThen(build(), keep);
+    return sharedArray(vu.script, key, build as () => unknown);
   }
   return { SharedArray };
 }
 
-/** Freezes data that has no cycles. */
-export function deepFrozen<T>(value: T): T {
-  if (typeof value !== "object" || value === null) return value;
-  for (const member of Array.isArray(value) ? value : Object.values(value)) deepFrozen(member);
-  return Object.freeze(value);
+/** Returns the run's array of this name. It blocks if `build` does. */
+export function sharedArray(script: Script, name: string, build: () => unknown): unknown {
+  const { sharedArrays, source } = script;
+  const keep = (file: Uint8Array): unknown => sharedArrays.getOrInsertComputed(name, () => readRows(file));
+  if (sharedArrays.has(name)) return sharedArrays.get(name);
+  const sent = source.resources.files[ROWS_KEY + name];
+  if (sent !== undefined) return keep(new Uint8Array(sent));
+  return andThen(source.isInspected ? build() : withSeed(script, name, build), (rows) => {
+    if (!Array.isArray(rows)) throw new Error("only arrays can be made into SharedArray");
+    const file = writeRows(name, rows);
+    source.onRows?.(name, file);
+    return keep(file);
+  });
+}
+
+/** The seed includes the code, so that the public facts of a run do not give away the passwords that it makes up. */
+function withSeed({ source }: Script, name: string, build: () => unknown): unknown {
+  const seed = hash("sha256", JSON.stringify([source.resources.publishedAtMs, name, source.bundle.code]), "buffer");
+  const stream = createCipheriv("aes-256-ctr", seed, Buffer.alloc(16));
+  const { random } = Math;
+  let bytes = Buffer.alloc(0);
+  let offset = 0;
+  Math.random = () => {
+    if (offset === bytes.length) {
+      bytes = stream.update(BLOCK);
+      offset = 0;
+    }
+    offset += 6;
+    return bytes.readUIntBE(offset - 6, 6) / 2 ** 48;
+  };
+  try {
+    return build();
+  } finally {
+    Math.random = random;
+  }
 }

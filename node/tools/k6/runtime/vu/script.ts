@@ -19,6 +19,8 @@ export interface ScriptSource {
   readonly missingModules?: Set<string>;
   /** Returns the bytes of a file, or throws. */
   readFile(path: string): Uint8Array;
+  /** Receives the file of each SharedArray that the script builds. */
+  onRows?(name: string, file: Uint8Array): void;
 }
 
 export interface DeclaredMetric {
@@ -43,6 +45,8 @@ export class Script {
   readonly counts = new InstanceCounts();
   /** True once the init code has run in this thread. */
   isPrepared = false;
+  /** True once the script has asked the publisher for a value that only the agents have. */
+  hasReadAgentValue = false;
   #setupJson: string | null = null;
   readonly #texts = new Map<string, string>();
   readonly #mentions = new Map<string, boolean>();
