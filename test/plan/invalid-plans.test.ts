@@ -131,7 +131,10 @@ const INVALID: readonly (readonly [text: string, path: string, message: RegExp])
   [plan({}, { data: { d: { fields: ["a"], rows: [[null]] } } }), "data.d.rows[0]", /is empty/],
   [plan({}, { data: { d: { fields: ["a", "a"], rows: [["x", "y"]] } } }), "data.d.fields[1]", /already a field of d/],
   [plan({}, { data: { d: { fields: ["vu"], rows: [["x"]] } } }), "data.d.fields[0]", /built-in/],
-  [plan({}, { data: { d: {} } }), "data.d.fields", /is missing/],
+  [plan({}, { data: { d: { rows: [[1]] } } }), "data.d.fields", /is missing/],
+  [plan({}, { data: { d: {} } }), "data.d", /must have csv, json, or fields and rows$/],
+  [plan({}, { data: { d: { file: "users.csv" } } }), "data.d", /write csv: "users.csv"$/],
+  [plan({}, { data: { d: { path: "users.jsonl" } } }), "data.d", /write json: "users.jsonl"$/],
   [plan({}, { thresholds: { http_reqs: "count>1" } }), "thresholds.http_reqs", /must be a list/],
   [plan({}, { thresholds: { http_reqs: ["p(95)<1"] } }), "thresholds.http_reqs[0]", /is a counter/],
   [

@@ -59,7 +59,19 @@ const INLINE = struct("A table whose rows are written in the plan.", {
   order: ORDER,
 });
 
+/** A table that has none of the keys which tell its kind is told all kinds, and not only the keys of one. */
+const UNKNOWN = leaf(
+  (input) => {
+    const file = Object.values(input as object).find((value) => /\.(csv|tsv|jsonl?|ndjson)$/i.test(String(value)));
+    const key = /\.[ct]sv$/i.test(file) ? "csv" : "json";
+    return bad(`must have csv, json, or fields and rows${file === undefined ? "" : `; write ${key}: ${shown(file)}`}`);
+  },
+  {},
+  "A table of no known kind.",
+);
+
 function shapeOf(input: unknown): Schema {
+  if (isMap(input) && present(input, ["csv", "json", "rowCount", "fields", "rows"]).length === 0) return UNKNOWN;
   const [key] = isMap(input) ? present(input, ["csv", "json", "rowCount"]) : [];
   return key === "csv" ? CSV : key === "json" ? JSON_FILE : key === "rowCount" ? PUBLISHED : INLINE;
 }
