@@ -40,7 +40,8 @@ CMD ["agent"]
 
 FROM base AS locust
 # docs/from-locust.md shows how to add the packages that your locustfiles import.
-ARG LOCUST="locust>=2,<3"
+# The adapter replaces parts of Locust, so this is the version that .ci/run tests.
+ARG LOCUST="locust==2.48.0"
 USER 0:0
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-venv \
   && rm -rf /var/lib/apt/lists/* \

@@ -1,6 +1,7 @@
 // Checks the key `locust`, and that its users follow Locust's ramp.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
@@ -51,4 +52,9 @@ it("refuses what an agent could not run or write", () => {
     [parse({}, { files: { "../a.py": file } }), "files"],
   ])
     assert.ok(parsed.faults[0].path.startsWith(path), JSON.stringify(parsed));
+});
+
+it("the image has the Locust that CI tests", () => {
+  const pinOf = (file) => /locust==[\d.]+/.exec(readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8"))[0];
+  assert.equal(pinOf("Dockerfile"), pinOf(".ci/run"));
 });
