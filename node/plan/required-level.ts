@@ -13,8 +13,23 @@ export interface Feature {
   isUsedBy(plan: Plan): boolean;
 }
 
+/** The plan does not show what its code uses, so the loader lists these under `script.uses`. */
+const SCRIPT_FEATURES = [
+  "async-metric-context",
+  "http.query()",
+  "httpDebugRedact",
+  "k6/x/faker",
+  "k6/x/sse",
+  "streams in a processor",
+] as const;
+export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
+
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
-const FEATURES: readonly Feature[] = [];
+const FEATURES: readonly Feature[] = SCRIPT_FEATURES.map((name) => ({
+  name,
+  level: 4,
+  isUsedBy: ({ script }) => script?.uses?.includes(name) === true,
+}));
 
 export interface RequiredLevel {
   readonly level: number;

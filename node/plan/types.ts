@@ -92,6 +92,8 @@ export interface ScriptSettings {
   readonly teardownTimeoutMs?: number;
   /** If true, agents keep every sample for the command that follows the run. */
   readonly samples?: boolean;
+  /** What the code uses that agents of the previous release lack. */
+  readonly uses?: readonly string[];
   /** The metrics that the init code declares. A script can record no others, as in k6. */
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   /** The script's `options` after flags and variables were applied, under k6's names. */

@@ -8,7 +8,7 @@ import type { MemberId, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
 /** This is the level of this release. It rises with the first feature in node/plan/required-level.ts that needs more. */
-export const PROTOCOL_LEVEL = 3;
+export const PROTOCOL_LEVEL = 4;
 
 /**
  * This is part of the protocol. An agent that renewed its record ten times a second would need 13 years to reach the

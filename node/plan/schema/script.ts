@@ -4,7 +4,17 @@
 import { LIMITS } from "../defaults.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, dictionary, flag, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
+import {
+  type Schema,
+  dictionary,
+  flag,
+  leaf,
+  list,
+  optional,
+  readMatch,
+  readText,
+  struct,
+} from "../syntax/schema-kit.ts";
 import { METRIC_NAME } from "../syntax/thresholds.ts";
 import { positiveDuration } from "./expect.ts";
 
@@ -14,6 +24,7 @@ function texts(description: string, maxEntries: number, maxLength: number): Sche
 }
 
 const ENV = texts("The variables of `__ENV`.", LIMITS.variables, LIMITS.textBytes);
+const FEATURE = leaf(readText(LIMITS.nameLength), { type: "string" }, "The name of a feature.");
 
 export const SCRIPT = struct("The k6 script whose functions the scenarios run.", {
   bundle: leaf(readText(LIMITS.keyLength), { type: "string" }, "The entry of `files` that holds the compiled script."),
@@ -29,6 +40,7 @@ export const SCRIPT = struct("The k6 script whose functions the scenarios run.",
       { max: LIMITS.customMetrics },
     ),
   ),
+  uses: optional(list("What the code uses that agents of the previous release lack.", FEATURE, 1, LIMITS.variables)),
   levelTwo: optional(leaf(readText(LIMITS.textBytes), { type: "string" }, "Has no effect. Earlier releases wrote it.")),
   options: optional(
     leaf(

@@ -6,7 +6,8 @@ export type Loose = Record<string, any>;
 
 /** These modules of Node only compute, so a processor gets them as they are. */
 export const COMPUTING_MODULES: readonly string[] =
-  "assert assert/strict buffer crypto events path path/posix querystring url util util/types zlib".split(" ");
+  `assert assert/strict buffer crypto events path path/posix querystring stream stream/consumers stream/promises
+  stream/web url util util/types zlib`.split(/\s+/);
 
 /** A processor gets a substitute for these modules. */
 export const SUBSTITUTED_MODULES: readonly string[] = ["fs", "fs/promises", "process"];

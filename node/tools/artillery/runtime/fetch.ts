@@ -1,6 +1,7 @@
 // The function `fetch` of a processor. It sends through the session of its user, so the allow-list and the lease apply.
 
 import { headerList, prepared, SHARED_CONNECTIONS } from "./request.ts";
+import { typeOfForm } from "./streamed-body.ts";
 import { contentOf, transfer } from "./transfer.ts";
 import { Failure, type User } from "./user.ts";
 
@@ -17,7 +18,9 @@ const DEFAULT_HEADERS = {
 };
 
 export async function fetchFor(user: User, input: unknown, init: unknown): Promise<Response> {
-  const asked = new Request(input as string, init as RequestInit);
+  const asked = new Request(input as string, { duplex: "half", ...(init as RequestInit) });
+  const formType = typeOfForm(Object((init as RequestInit | undefined)?.body));
+  if (formType !== null && !asked.headers.has("content-type")) asked.headers.set("content-type", formType);
   const url = new URL(asked.url);
   const refuse = (reason: string): never => {
     throw new TypeError(`fetch failed: ${reason}`);

@@ -49,8 +49,13 @@ export function fsModule(files: Files, cwd: string): Loose {
     constants: { F_OK: 0, R_OK: 4 },
     promises: {},
     existsSync: (given: unknown) => files.read(pathOf(given)) !== null || namesIn(given).length > 0,
-    createReadStream: (given: unknown, options?: Loose | string) =>
-      Object.assign(Readable.from([readFile(given, options)]), { path: pathOf(given) }),
+    createReadStream(given: unknown, options?: Loose | string): Readable {
+      const { start, end = Number.POSITIVE_INFINITY, encoding }: Loose = Object(options);
+      const stream = Readable.from([(readFile(given) as Buffer).subarray(start, end + 1)], { objectMode: false });
+      const text = typeof options === "string" ? options : encoding;
+      // The package `form-data` finds the length from these fields.
+      return Object.assign(text ? stream.setEncoding(text) : stream, { path: pathOf(given), fd: null, start, end });
+    },
   };
   for (const [name, sync] of Object.entries(functions)) {
     fs[`${name}Sync`] = sync;

@@ -7,7 +7,8 @@ import { applyCaptures } from "./captures.ts";
 import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
 import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
-import { fillParams, requestOf, withTarget } from "./request.ts";
+import { fillParams, requestOf, withReadBody, withTarget } from "./request.ts";
+import { isStreamed } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
 import { type Scope, Step } from "./test.ts";
 import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
@@ -93,8 +94,9 @@ class RequestStep {
       isCaptured || after.ofScenario.length + after.own.length > 0 || Boolean(this.#scope.context.observer);
     let result: Result;
     try {
+      const sent = isStreamed(params["body"]) ? await withReadBody(params, this.#step.name, user) : params;
       // A body that nothing reads is only counted, so it may have any size.
-      result = await this.#send(params, isSeen || readsBody(params["expect"]), user);
+      result = await this.#send(sent, isSeen || readsBody(params["expect"]), user);
     } catch (error) {
       if (error instanceof Failure) await this.#onError(error, params, endpoint, user);
       throw error;

@@ -10,6 +10,7 @@ import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
+import { chunksOf } from "./streamed-body.ts";
 
 /** Code of the processor runs on behalf of a user, also when a timer or a promise continues it. */
 export interface Owner {
@@ -130,6 +131,7 @@ export class Processor {
     const host = {
       module: (name: string): unknown =>
         COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : (substitutes[name] ?? refused(name)),
+      chunksOf,
       // As under Artillery, the members of a default export count as exports.
       done: (exported: Loose): void => {
         this.exports = { __proto__: null, ...exported["default"], ...exported };

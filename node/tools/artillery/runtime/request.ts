@@ -8,6 +8,7 @@ import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.t
 import { TLS_OPTIONS } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
+import { isStreamed, readBody } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
 import { Failure, type User } from "./user.ts";
 
@@ -48,6 +49,24 @@ export function fillParams(params: Loose, written: Loose, { context, scope: { co
   params["headers"] = headers;
 }
 
+/** Returns the parameters with the bytes of their streamed body. Rejects with a Failure if it cannot be read. */
+export async function withReadBody(params: Loose, step: string, user: User): Promise<Loose> {
+  const file = fileOf(pathOfWhole(params["body"]), user);
+  if (file !== null) return { ...params, body: file };
+  const { bytes, contentType } = await readBody(params["body"], timeoutMsOf(params, user)).catch((error: Loose) => {
+    throw new Failure(step, error?.["code"] ?? REFUSED, `not sent: the body cannot be read: ${error?.["message"]}`);
+  });
+  const headers = {
+    ...params["headers"],
+    "content-type": params["headers"]["content-type"] ?? contentType ?? undefined,
+  };
+  return { ...params, body: bytes, headers };
+}
+
+function timeoutMsOf(params: Loose, { scope }: User): number {
+  return Math.ceil((Number(params["timeout"]) || scope.timeoutSeconds) * 1000);
+}
+
 /** @throws Failure if the request cannot be sent */
 export function requestOf(params: Loose, step: string, user: User): { request: PreparedRequest; url: URL } {
   const { context, scope } = user;
@@ -70,11 +89,10 @@ export function requestOf(params: Loose, step: string, user: User): { request: P
   if (name || secret) headers["authorization"] = `Basic ${Buffer.from(`${name}:${secret}`).toString("base64")}`;
   const tracing: unknown = scope.config["http"]?.distributedTracing;
   if (tracing && (tracing as Loose)["enabled"] !== false) headers["traceparent"] = traceparentOf(tracing);
-  const timeoutMs = Math.ceil((Number(params["timeout"]) || scope.timeoutSeconds) * 1000);
   for (const key in params["https"]) if (!TLS_OPTIONS.includes(key)) refuse(`https.${key} is not supported`);
   const http1 = scope.pool === null ? OWN_CONNECTION : SHARED_CONNECTIONS;
   const http = params["http2"] === true && url.protocol === "https:" ? HTTP2 : http1;
-  const how = { timeoutMs, http, network: scope.networks.of(params["https"]) };
+  const how = { timeoutMs: timeoutMsOf(params, user), http, network: scope.networks.of(params["https"]) };
   return { request: prepared(method, url, headerList(headers, refuse), body, how), url };
 }
 
@@ -134,11 +152,16 @@ function bodyOf(params: Loose, headers: Loose, user: User, refuse: (reason: stri
     headers["content-type"] ??= "application/x-www-form-urlencoded";
     return new URLSearchParams(form).toString();
   }
-  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return body ?? null;
-  return fileOf(body?.path, user) ?? refuse("the body is neither text nor bytes; use json for a map");
+  if (body === undefined || typeof body === "string") return body ?? null;
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
+  return refuse("the body is no text, bytes, stream or form; use json for a map");
 }
 
-/** A stream of the processor's `fs` stands for its file. */
+/** A stream of a whole file stands for that file, whose bytes all users share. */
+function pathOfWhole({ path, start, end }: Loose): unknown {
+  return start || Number.isFinite(end) ? undefined : path;
+}
+
 function fileOf(path: unknown, { scope }: User): Uint8Array | null {
   return typeof path === "string" ? scope.test.files.read(path) : null;
 }
@@ -157,7 +180,10 @@ function partOf(
   const file = fileOf(path, user);
   if (path !== undefined && file === null)
     refuse(`${basename(path)} is not a file of the run; see config.includeFiles`);
-  const bytes = file ?? (value instanceof Uint8Array ? value : null);
+  if (file === null && isStreamed(value))
+    refuse(`the part ${name} is a stream of unknown length; give its bytes, or a form as the body`);
+  const bytes =
+    file?.subarray(value.start, (value.end ?? file.length) + 1) ?? (value instanceof Uint8Array ? value : null);
   const type: unknown = contentType ?? (bytes && (mediaTypes[path ?? ""] ?? "application/octet-stream"));
   const quoted = (text: string): string => `"${text.replace(/["\r\n]/g, encodeURIComponent)}"`;
   const head =

@@ -4,11 +4,13 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
 import { loadswarm } from "../../../support/cli.ts";
 import { MAIN } from "../../../support/program.ts";
 
@@ -126,6 +128,54 @@ describe("a processor", { concurrency: 2 }, () => {
     const { aggregate, intermediate } = test.report();
     const inPeriods = intermediate.reduce((sum, { counters }) => sum + (counters["rows.sum"] ?? 0), 0);
     assert.deepEqual([aggregate.counters["rows.sum"], inPeriods], [66, 66]);
+  });
+
+  it("uploads forms, streams and bytes from three agents", async () => {
+    const received = [];
+    const server = createServer(async (request, response) => {
+      const body = new Response(await buffer(request), { headers: request.headers });
+      const partOf = async ([name, part]) => [name, part.name, part.type, await (part.text?.() ?? part)].join(":");
+      const isForm = request.headers["content-type"]?.startsWith("multipart");
+      const parts = isForm ? await Promise.all([...(await body.formData())].map(partOf)) : [await body.text()];
+      received.push([request.url, ...parts].join(" "));
+      response.end();
+    });
+    await once(server.listen(0, "127.0.0.1").unref(), "listening");
+    const code = `const [Form, { createReadStream }, { Readable }] = [require("form-data"), require("fs"), require("stream")];
+      const filled = (form, ...parts) => parts.map((part) => form.append(...part)) && form;
+      const bodies = {
+        package: () => filled(new Form(), ["f", createReadStream(__dirname + "/a.txt")], ["b", Buffer.from("hi"), "b.png"], ["n", 1]),
+        standard: () => filled(new FormData(), ["f", new Blob(["hi"], { type: "a/b" }), "x"], ["n", 1]),
+        range: () => createReadStream(__dirname + "/a.txt", { start: 1, end: 2 }),
+        stream: () => Readable.from(["a", Buffer.from("b")]),
+        generator: async function* () { yield "c"; yield "d"; },
+        words: () => new Uint16Array([0x6665]),
+        broken: () => new Readable({ read() { this.destroy(new Error("no more")); } }),
+      };
+      exports.attach = async (request) => void (request.body = bodies[request.url.split("/").at(-1)]());
+      exports.fetches = async ({ vars }) =>
+        void (await fetch(vars.target + "/fetched", { method: "POST", body: filled(new Form(), ["n", 2]) }));`;
+    const names = ["package", "standard", "range", "stream", "generator", "words", "broken"];
+    const flow = [
+      { function: "fetches" },
+      ...names.map((name) => ({ post: { url: `/${name}`, beforeRequest: "attach" } })),
+    ];
+    const config = { target: `http://127.0.0.1:${server.address().port}`, phases: [{ duration: 1, arrivalCount: 3 }] };
+    const test = await prepare({ "hooks.js": code, "a.txt": "file" }, [{ flow }], config);
+    symlinkSync(
+      fileURLToPath(new URL("../../../../node_modules", import.meta.url)),
+      join(dirname(test.file), "node_modules"),
+    );
+    const { stdout, stderr } = await test.run("--agents", "3");
+    const expected = [
+      "/fetched n:::2",
+      "/package f:a.txt:text/plain:file b:b.png:image/png:hi n:::1",
+      "/standard f:x:a/b:hi n:::1",
+      ..."/range il,/stream ab,/generator cd,/words ef".split(","),
+    ];
+    assert.deepEqual(received.sort(), [expected, expected, expected].flat().sort(), stdout + stderr);
+    assert.match(stdout, /the body cannot be read: no more/);
+    assert.doesNotMatch(stderr, /imports Node's module/);
   });
 
   it("is not needed to send expect, or to download more than a kept body may have", async () => {

@@ -22,10 +22,21 @@ export interface Compiled {
   /** Maps each refused module of Node that a package imports to that package. */
   readonly refused: ReadonlyMap<string, string>;
   readonly usesFs: boolean;
+  /** If true, the code surely needs Node's streams, which agents of release 0.4 do not give to a processor. */
+  readonly usesStreams: boolean;
 }
 
 const EXTENSIONS = [".js", ".cjs", ".mjs", ".ts", ".cts", ".mts"];
 const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
+
+const FORM_DATA = /node_modules[\\/]form-data[\\/]lib[\\/]form_data\.js$/;
+/**
+ * Stands for the package `form-data` in either build, because only the one for Node takes streams and buffers. It makes
+ * a form iterable, so that `fetch` can send it. Agents of release 0.4 have only the form of browsers.
+ */
+const FORM_DATA_ENTRY = `
+  module.exports = ${HOST}.chunksOf ? require("./form_data.js") : FormData;
+  if (${HOST}.chunksOf) module.exports.prototype[Symbol.asyncIterator] = function () { return ${HOST}.chunksOf(this); };`;
 
 /** Returns the file that Node would load for a path without its extension, or null. */
 export function findProcessor(path: string): string | null {
@@ -40,7 +51,8 @@ export function findProcessor(path: string): string | null {
 export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
   if (entry === null) {
     const map = '{"version":3,"sources":[],"names":[],"mappings":""}';
-    return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], refused: new Map(), usesFs: false };
+    const unused = { refused: new Map(), usesFs: false, usesStreams: false };
+    return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], ...unused };
   }
   const forNode = await bundle(entry, folder, isConfined, "node");
   if (forNode.refused.size === 0) return forNode;
@@ -82,7 +94,14 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
     .map((input) => resolve(folder, input));
   const { sources, refused } = imports;
   const usesFs = inputs.some((input) => input.startsWith("node:fs"));
-  return { code: textOf(".js"), map: textOf(".map"), sources, paths, refused, usesFs };
+  const code = textOf(".js");
+  const usesStreams = Object.entries(metafile.inputs).some(
+    ([input, { imports: all }]) =>
+      all.some(({ path }) => path.startsWith("node:stream")) &&
+      // Without `fetch`, a form can only be the body of a step.
+      (sources.has(resolve(folder, input)) || (FORM_DATA.test(input) && !/\bfetch\b/.test(code))),
+  );
+  return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };
 }
 
 class Imports implements Plugin {
@@ -101,10 +120,19 @@ class Imports implements Plugin {
         if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
           const owner = packageOf(importer);
           if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
-          this.#refused.set(name, owner);
+          // Only the method `submit` of a form uses the network.
+          if (owner !== "form-data") this.#refused.set(name, owner);
         }
         return { path: name, namespace: "node" };
       });
+      plugin.onResolve({ filter: /^form-data$/ }, async ({ kind, resolveDir }) => {
+        const { path } = await plugin.resolve("form-data/lib/form_data.js", { kind, resolveDir });
+        return path === "" ? undefined : { path: dirname(path), namespace: "node:form" };
+      });
+      plugin.onLoad({ filter: /./, namespace: "node:form" }, ({ path }) => ({
+        contents: FORM_DATA_ENTRY,
+        resolveDir: path,
+      }));
       plugin.onLoad({ filter: /./, namespace: "node" }, ({ path }) => ({
         contents: `module.exports = ${HOST}.module(${JSON.stringify(path)});`,
       }));

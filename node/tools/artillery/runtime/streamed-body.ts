@@ -1,0 +1,68 @@
+// Reads a body that a hook has given as a stream or a form, because the drivers send only bytes.
+
+import { PassThrough, type Stream } from "node:stream";
+import type { Loose } from "./bundle.ts";
+
+/** Each user holds its body in memory. A higher limit lets a stream without an end take more before it fails. */
+const MAX_BODY_BYTES = 256 * 2 ** 20;
+
+export interface ReadBody {
+  readonly bytes: Uint8Array;
+  /** A form brings its type, which names the boundary between its parts. */
+  readonly contentType: string | null;
+}
+
+/** Returns true for a stream of Node or of the web, a generator, and a form. */
+export function isStreamed(body: unknown): body is Loose {
+  if (typeof body !== "object" || body === null || Array.isArray(body) || ArrayBuffer.isView(body)) return false;
+  return "pipe" in body || Symbol.asyncIterator in body || Symbol.iterator in body;
+}
+
+/** The package `form-data` makes a stream of Node's first kind, which cannot be iterated. */
+export function chunksOf(stream: Stream): AsyncIterator<Uint8Array> {
+  const through = new PassThrough();
+  stream.on("error", (error) => through.destroy(error)).pipe(through);
+  return through[Symbol.asyncIterator]();
+}
+
+export function typeOfForm(body: Loose): string | null {
+  return typeof body["getBoundary"] === "function" ? `multipart/form-data; boundary=${body["getBoundary"]()}` : null;
+}
+
+/** Rejects if the stream fails, is too large or has not ended in time. */
+export async function readBody(body: Loose, timeoutMs: number): Promise<ReadBody> {
+  const { promise: expired, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => reject(timedOut()), timeoutMs);
+  return Promise.race([read(body, performance.now() + timeoutMs), expired]).finally(() => clearTimeout(timer));
+}
+
+function timedOut(): Error {
+  return Object.assign(new Error("it has not ended within the timeout"), { code: "ETIMEDOUT" });
+}
+
+async function read(body: Loose, untilMs: number): Promise<ReadBody> {
+  if (typeof body["append"] === "function" && typeof body["entries"] === "function") return encoded(body as FormData);
+  if (body["readable"] === false) throw new Error("its stream has already been read; make one for each request");
+  const source = "pipe" in body ? { [Symbol.asyncIterator]: () => chunksOf(body as Stream) } : body;
+  const chunks: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of source as AsyncIterable<string | Uint8Array>) {
+    chunks.push(Buffer.from(chunk));
+    sizeBytes += chunks.at(-1)!.length;
+    if (sizeBytes > MAX_BODY_BYTES) throw new Error(`it has more than ${MAX_BODY_BYTES / 2 ** 20} MiB`);
+    // A generator that never waits gives the timer no turn.
+    if (performance.now() > untilMs) throw timedOut();
+  }
+  return { bytes: Buffer.concat(chunks), contentType: typeOfForm(body) };
+}
+
+/** The form may be that of a package such as `formdata-node`, which Node does not encode. */
+async function encoded(given: FormData): Promise<ReadBody> {
+  const form = new FormData();
+  for (const [name, value] of given.entries()) {
+    if (typeof value === "string") form.append(name, value);
+    else form.append(name, new File([await value.arrayBuffer()], value.name, { type: value.type }));
+  }
+  const response = new Response(form);
+  return { bytes: new Uint8Array(await response.arrayBuffer()), contentType: response.headers.get("content-type") };
+}
