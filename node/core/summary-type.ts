@@ -267,6 +267,10 @@ export interface Summary {
   groups?: string[];
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
   markedFailed?: { reason: string };
+  /** Lists the variables that the test has read and not found. A script's text shows the others that it reads. */
+  unsetVariables?: string[];
+  /** Lists those of `unsetVariables` that the shell of the command has. Only a command sets it. */
+  unsentVariables?: string[];
   /** Counts the scrapes of the target's metrics, with the error of one that failed. It is present with `observe`. */
   observed?: { scrapes: number; failed: number; error?: string };
   /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */

@@ -43,13 +43,17 @@ const MIN_FIXED_LENGTH = 3;
 /** Reads the fixed parts of templates and concatenations. Whatever else they have may be any part of a name. */
 function patternsIn(code: string): RegExp[] {
   return [...code.matchAll(/__ENV\)*(?:\?\.)?\[((?:[^[\]]|\[[^[\]]{0,200}\]){1,300})\]/g)].flatMap(([, key]) => {
-    const source = key!
+    const [, inner] = /^\(?(.*?)\)?\.toUpperCase\(\)$/s.exec(key!) ?? [];
+    const source = (inner ?? key!)
       .replace(/\$\{[^}]*\}/g, "` + x + `")
       .split("+")
       .map((part) => /^\s*(["'`])(\w*)\1\s*$/.exec(part)?.[2] ?? "*")
       .join("");
     if (source.replaceAll("*", "").length < MIN_FIXED_LENGTH) return [];
-    return [new RegExp(`^${source.replace(/\*+/g, "\\w*")}$`)];
+    if (inner === undefined) return [new RegExp(`^${source.replace(/\*+/g, "\\w*")}$`)];
+    // `${user}_secret` in capitals would match the secrets of other programs, so the rest must be a text of the script.
+    const words = new Set(Array.from(code.matchAll(/["'`](\w{1,64})["'`]/g), ([, word]) => word));
+    return [new RegExp(`^${source.replace(/\*+/g, `(?:${[...words].join("|")})`).toUpperCase()}$`)];
   });
 }
 

@@ -144,6 +144,10 @@ export const REFUSED_HOSTS = "loadswarm.refused_hosts";
 export const ORIGINS = "loadswarm.origins";
 export const MAX_ORIGINS = 20;
 
+/** This counter has the tag `name`, and lists the variables that a test has read and not found, up to this many. */
+export const UNSET_VARIABLES = "loadswarm.unset_variables";
+export const MAX_UNSET_VARIABLES = 100;
+
 /** This trend has the most that each delayed response can have waited for a thread in which a script computed. */
 export const READ_DELAY = "loadswarm.read_delay";
 

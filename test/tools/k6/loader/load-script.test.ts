@@ -47,6 +47,12 @@ describe("loading a script", { concurrency: 3 }, () => {
     assert.match(io.text, /computes names of __ENV.*-e NAME=VALUE/);
   });
 
+  it("carries a variable whose name the script puts together in capitals, and no other with that ending", async () => {
+    const source = 'export default () => ["ann"].map((user) => __ENV[`${user}_secret`.toUpperCase()]);';
+    const { plan } = await loadScript(scriptFile(source), {}, ioOf({ ANN_SECRET: "a", CLOUD_SECRET: "c" }));
+    assert.deepEqual(plan.script.env, { ANN_SECRET: "a" });
+  });
+
   it("gives every agent the same plan for a script with a random tag", async () => {
     const file = scriptFile(`${MAIN} export const options = { tags: { id: Math.random() } };`);
     const [one, two] = await Promise.all([1, 2].map(() => loadScript(file, {}, ioOf(), { isConfined: true })));

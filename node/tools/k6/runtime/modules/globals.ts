@@ -1,6 +1,7 @@
 // Builds the globals that k6 adds to JavaScript. A VU gets only those that its script can reach, which saves memory.
 
 import { createRequire } from "node:module";
+import { watchUnset } from "../../../../engine/javascript/unset-variables.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Vu } from "../vu/vu.ts";
 
@@ -12,7 +13,7 @@ export function addGlobals(vu: Vu): void {
   const { globals, script } = vu;
   const { env, isInspected } = script.source;
   // The publisher's own object notes which variables the init code reads, so it is not copied.
-  if (script.mayUse("__ENV")) globals.__ENV = isInspected ? env : { ...env };
+  if (script.mayUse("__ENV")) globals.__ENV = isInspected ? env : watchUnset({ ...env }, script.noteUnset);
   if (script.options.freezesEnv) Object.freeze(globals.__ENV);
   if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
   if (script.mayUse("console")) globals.console = consoleOf(vu);

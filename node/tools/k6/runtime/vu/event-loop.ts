@@ -2,6 +2,7 @@
 // does. The compiled code keeps their order. This file knows when all of them have ended, and can cancel them.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
+import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
 import { type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
@@ -57,6 +58,8 @@ export class EventLoop {
   /** This counts the calls into the script, the timers and the asynchronous operations that have not ended. */
   #holds = 0;
   #hasPromises = false;
+  /** True while the init code is under way, which may compute for longer than an iteration. */
+  #isLoading = false;
   #result: unknown;
   #sleep: Delay | null = null;
   #delays: Set<Delay> | null = null;
@@ -85,6 +88,8 @@ export class EventLoop {
 
   runInit(): void {
     this.#begin();
+    this.#isLoading = true;
+    beginLoading();
     this.#enter(() => this.#instance.init());
   }
 
@@ -199,6 +204,8 @@ export class EventLoop {
 
   #stop(): void {
     this.#epoch++;
+    if (this.#isLoading) endLoading();
+    this.#isLoading = false;
     this.#isRunning = false;
     this.#result = undefined;
   }

@@ -47,6 +47,7 @@ export class Scope {
     );
     this.tagsIterations = isSelected && script.source.bundle.modules.includes("k6/execution");
     this.#untagged = table.setOf([]);
+    script.unsetVariables.recordIn(series);
   }
 
   swarmNowMs(): number {

@@ -2,6 +2,7 @@
 
 import { unpacked } from "../../../../common/packed-json.ts";
 import type { LogLine, RunResources } from "../../../../engine/base/resources.ts";
+import { UnsetVariables } from "../../../../engine/javascript/unset-variables.ts";
 import type { CustomMetricType } from "../../../../plan/types.ts";
 import type { Bundle } from "../contract.ts";
 import { Program } from "../program/program.ts";
@@ -42,11 +43,13 @@ export class Script {
   readonly options: VuOptions;
   readonly metrics = new Map<string, DeclaredMetric>();
   readonly sharedArrays = new Map<string, readonly unknown[]>();
+  readonly unsetVariables = new UnsetVariables();
   readonly counts = new InstanceCounts();
   /** True once the init code has run in this thread. */
   isPrepared = false;
   /** True once the script has asked the publisher for a value that only the agents have. */
   hasReadAgentValue = false;
+  #namedVariables: ReadonlySet<string> | undefined;
   #setupJson: string | null = null;
   readonly #texts = new Map<string, string>();
   readonly #mentions = new Map<string, boolean>();
@@ -72,6 +75,12 @@ export class Script {
     if (isMentioned === undefined) this.#mentions.set(word, (isMentioned = this.source.bundle.code.includes(word)));
     return isMentioned;
   }
+
+  /** A variable that the script names has been sent if the user's shell has it, so only the others are recorded. */
+  readonly noteUnset = (name: string): void => {
+    this.#namedVariables ??= new Set(Array.from(this.source.bundle.code.matchAll(/__ENV\.(\w+)/g), ([, one]) => one!));
+    if (!this.#namedVariables.has(name)) this.unsetVariables.note(name);
+  };
 
   /** Returns a new copy of what setup returned. */
   setupData(): unknown {
