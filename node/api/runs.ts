@@ -137,7 +137,8 @@ function outputRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run/setup",
     { schema: { summary: setup, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
-    async ({ params }) => ({ data: JSON.parse(agent().setupData(params.run) ?? "null") }),
+    // Parsing a large result would stall the agent.
+    async ({ params }, reply) => reply.type("application/json").send(`{"data":${await agent().setupData(params.run)}}`),
   );
 }
 

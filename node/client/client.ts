@@ -106,6 +106,7 @@ export interface Call {
   readonly timeoutMs?: number;
   /** The agent has this long to respond to the request or to a probe, if that is more than usual. */
   readonly responseTimeoutMs?: number;
+  readonly maxResponseBytes?: number;
 }
 
 export interface RawResponse {
@@ -129,7 +130,11 @@ export async function exchange(endpoint: Endpoint, request: Call): Promise<RawRe
     return {
       status: response.status,
       headers: response.headers,
-      body: await boundedBody(response.body, MAX_RESPONSE_BYTES, "the response is too large"),
+      body: await boundedBody(
+        response.body,
+        request.maxResponseBytes ?? MAX_RESPONSE_BYTES,
+        "the response is too large",
+      ),
     };
   } catch (error) {
     throw new SilenceError(endpoint, reasonOf(error, timeoutMs), error);

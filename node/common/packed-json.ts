@@ -2,7 +2,7 @@
 
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 
-/** Each VU parses its own copy of the data, so a larger limit would mostly let scripts run out of memory. */
+/** This limits the result of any setup. Each VU parses its own copy, so a larger limit would mostly let scripts run out of memory. */
 export const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 
 /** No JSON text begins like this. */

@@ -2,7 +2,7 @@
 
 import type { Plan } from "./types.ts";
 
-/** The result of setup travels in the run's record, which must fit into a frame. A larger one also delays the start. */
+/** A result of setup up to this size travels in the run's record, which must fit into a frame. A larger one is a file. */
 export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
 
 /** The requests of a flow have their own timeouts, so only long loops and pauses reach this one. */

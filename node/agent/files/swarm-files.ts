@@ -19,6 +19,8 @@ const COPIES = 2;
 const MAX_KEEPERS = 6;
 /** This many files of a plan are transferred at once, which hides the round trips of small files. */
 const FILES_AT_ONCE = 4;
+/** A file for all agents is offered to this many at once. Each offer needs a connection. */
+const OFFERS_AT_ONCE = 32;
 /** The pause between two rounds of asking the neighbours starts at the first value and grows to the second. */
 const MIN_RETRY_MS = 100;
 const MAX_RETRY_MS = 1000;
@@ -59,8 +61,10 @@ export class SwarmFiles implements BlobSource {
 
   async keep(file: BlobRef, from: string): Promise<boolean> {
     const sender = this.#others().find(({ id }) => id === from) ?? { id: from, addresses: [] };
+    // A sender that offers a file to all agents is busy, and the neighbours may have it by then.
+    const peers = () => [sender, ...this.#neighbours().filter(({ id }) => id !== from)];
     // A keeper without room declines, and the sender turns to the next one.
-    return this.#store.renew(file) || (await this.#find(file, () => [sender]).catch(() => false));
+    return this.#store.renew(file) || (await this.#find(file, peers).catch(() => false));
   }
 
   /** Copies a file of this agent to its keepers. Resolves to false if there are other members and none has it. */
@@ -74,6 +78,14 @@ export class SwarmFiles implements BlobSource {
       return false;
     };
     return (await Promise.all(Array.from({ length: COPIES }, copy))).includes(true);
+  }
+
+  /** Offers a file of this agent to all other members. One that has not taken it by the end must fetch it. */
+  async spreadToAll(file: BlobRef, until: AbortSignal): Promise<void> {
+    const offer = async (member: Reachable): Promise<void> => {
+      if (!until.aborted) await this.#network.offer(member, file, AbortSignal.any([until, this.#deadlineOf(file)]));
+    };
+    await eachAtOnce(shuffled(this.#others()), (member) => offer(member).catch(() => {}), OFFERS_AT_ONCE);
   }
 
   /**
@@ -183,10 +195,14 @@ function shuffled<T>(items: readonly T[]): T[] {
     .map(({ item }) => item);
 }
 
-async function eachAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+async function eachAtOnce<T>(
+  items: readonly T[],
+  work: (item: T) => Promise<void>,
+  atOnce = FILES_AT_ONCE,
+): Promise<void> {
   const left = items.values();
   const worker = async () => {
     for (const item of left) await work(item);
   };
-  await Promise.all(Array.from({ length: FILES_AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: atOnce }, worker));
 }

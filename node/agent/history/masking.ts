@@ -1,6 +1,7 @@
 // Removes credentials from a run before it is stored, because a file outlives the run and is copied to other agents.
 
 import { unpacked } from "../../common/packed-json.ts";
+import { setupFileOf } from "../../common/setup-file.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { maskOf } from "../../engine/recording/secret-mask.ts";
@@ -25,7 +26,10 @@ const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics"]);
 export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summary: Summary): Summary } {
   const found = new Set<string>();
   const plan = maskPlan(JSON.parse(spec.document), "", false, found);
-  maskPlan(JSON.parse(unpacked(control.setup?.result?.data ?? "null")), "", false, found);
+  const data = control.setup?.result?.data ?? "null";
+  const file = setupFileOf(data);
+  if (file === null) maskPlan(JSON.parse(unpacked(data)), "", false, found);
+  else for (const value of file.credentials) found.add(value);
   const values = [...found].filter(({ length }) => length >= MIN_SEARCHED_CHARS).slice(0, MAX_SEARCHED_VALUES);
   return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as Summary };
 }

@@ -15,6 +15,7 @@ import type { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
 import type { ScriptPolicy } from "./script-policy.ts";
 import type { Secrets, SecretsDirectory } from "./secrets.ts";
+import type { SetupResults } from "./setup-results.ts";
 
 /** An agent that is not ready tries again at this interval, since a secret may appear or another run may end. */
 const RETRY_MS = 3000;
@@ -25,6 +26,7 @@ export interface PreparationOptions {
   readonly store: BlobStore;
   readonly files: SwarmFiles;
   readonly engine: Pick<LoadEngine, "prepareRun" | "release">;
+  readonly setupResults: SetupResults;
   readonly scripts: ScriptPolicy;
   readonly secrets: SecretsDirectory;
   readonly zone: string;
@@ -54,7 +56,7 @@ export class Preparations {
   }
 
   inputsOf(run: string): RunInputs {
-    return this.#runs.get(run)?.inputs ?? NO_INPUTS;
+    return this.#options.setupResults.addTo(this.#runs.get(run)?.inputs ?? NO_INPUTS, run);
   }
 
   /**
@@ -89,6 +91,7 @@ export class Preparations {
     this.#runs.get(run)?.released.abort();
     this.#runs.delete(run);
     this.#options.store.release(run);
+    this.#options.setupResults.release(run);
     this.#options.engine.release(run);
   }
 
@@ -109,6 +112,7 @@ export class Preparations {
       try {
         const inputs = await this.#gather(wanted, signal, refuse);
         preparation.inputs = { ...inputs, publishedAtMs: this.#options.publishedAtMs(run) };
+        await this.#options.setupResults.fetch(run, signal);
         signal.throwIfAborted();
         await this.#options.engine.prepareRun(run, wanted.plan, preparation.inputs);
         break;

@@ -1,6 +1,7 @@
 // Assembles what an agent needs for runs with files, scripts, secrets, phases or an observer. A plain run never loads this file.
 
 import type { MemberRecord } from "../../core/records.ts";
+import { levelOf } from "../../core/view/levels.ts";
 import { TargetGuard } from "../../engine/base/guard.ts";
 import { networkOf } from "../../engine/base/network.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
@@ -17,6 +18,7 @@ import { Preparations } from "./preparations.ts";
 import { RunWork } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
 import { SecretsDirectory } from "./secrets.ts";
+import { SetupResults } from "./setup-results.ts";
 
 export interface SupportOptions {
   readonly config: CheckedConfig;
@@ -32,6 +34,7 @@ export interface SupportOptions {
 export class RunSupport {
   readonly store: BlobStore;
   readonly preparations: Preparations;
+  readonly setupResults: SetupResults;
   readonly work: RunWork;
   readonly scripts: ScriptPolicy;
   readonly #files: SwarmFiles;
@@ -45,7 +48,17 @@ export class RunSupport {
     this.store = new BlobStore(config.maxFilesBytes);
     this.#files = new SwarmFiles(this.store, network.blobs, () => this.#keepers());
     this.scripts = new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member));
+    const { machine } = shell;
+    this.setupResults = new SetupResults({
+      store: this.store,
+      files: this.#files,
+      engine,
+      log,
+      dataOf: (run) => machine.runs.get(run)?.control.setup?.result?.data ?? null,
+      lowestLevel: () => Math.min(...machine.memberShares().map(({ member }) => levelOf(member))),
+    });
     this.preparations = new Preparations({
+      setupResults: this.setupResults,
       store: this.store,
       files: this.#files,
       engine,
@@ -58,7 +71,7 @@ export class RunSupport {
     });
     this.work = new RunWork({
       preparations: this.preparations,
-      engine,
+      engine: this.setupResults,
       log,
       nowMs,
       record: (run) => shell.machine.runs.get(run),

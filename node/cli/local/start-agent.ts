@@ -22,7 +22,7 @@ export interface RunningAgent {
   publishAtStart(plan: PlanAtStart, signal: AbortSignal): Promise<unknown>;
   summary(run: string): Promise<Summary>;
   logs(run: string, after: number): LogPage | Promise<LogPage>;
-  setupData(run: string): string | null;
+  setupData(run: string): Promise<string | null>;
   samples(run: string): SampleSource;
   messages(run: string): MessageSource;
   stop(run: string): Promise<unknown>;
@@ -53,7 +53,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     },
     summary: (run) => agent.summary(run),
     logs: (run, after) => agent.logs(run, after),
-    setupData: (run) => agent.setupData(run),
+    setupData: async (run) => agent.setupData(run),
     samples: (run) => ({ members: async () => agent.members(), read: (...which) => agent.samples.read(run, ...which) }),
     messages: (run) => ({
       members: async () => agent.members(),

@@ -1,5 +1,6 @@
 // What the code of a run needs besides its plan: files, secrets, the result of setup, and a way to reach the swarm.
 
+import { SETUP_FILE_KEY, setupFileOf } from "../../common/setup-file.ts";
 import type { Series } from "../../metrics/series/series.ts";
 
 /** These inputs are plain data, so that they can be posted to a thread. */
@@ -19,6 +20,13 @@ export interface RunInputs {
 }
 
 export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };
+
+/** A large result of setup travels as a file, and becomes a text only in the thread that needs it. */
+export function withSetupText(inputs: RunInputs): RunInputs {
+  const file = inputs.files[SETUP_FILE_KEY];
+  const isOfFile = file !== undefined && setupFileOf(inputs.setupData) !== null;
+  return isOfFile ? { ...inputs, setupData: Buffer.from(file).toString() } : inputs;
+}
 
 /** Returns the variables that tell the code of a test where it runs. */
 export function agentVariables({ zone }: Pick<RunInputs, "zone">): Record<string, string> {
@@ -45,6 +53,8 @@ export interface PhaseResult {
   readonly outcome: "passed" | "failed" | "aborted";
   /** This is the JSON text that setup returned, or null. */
   readonly data: string | null;
+  /** These are the first credentials in a result that is too long for the run's record. */
+  readonly credentials?: readonly string[];
   /** The error is masked, and it is empty if the phase passed. */
   readonly error: string;
   readonly timedOut?: true;

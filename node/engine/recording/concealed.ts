@@ -28,10 +28,10 @@ export function concealedOf(inputs: Inputs): Readonly<Record<string, string>> {
 }
 
 /** Returns the values in the JSON result of a setup that are named like a credential, or like a list of them. */
-export function credentialsIn(setupData: string): string[] {
+export function credentialsIn(setupData: string, minChars = MIN_CHARS): string[] {
   const found = new Set<string>();
   const add = (value: unknown): void => {
-    if (typeof value === "string" && value.length >= MIN_CHARS && !value.includes("://"))
+    if (typeof value === "string" && value.length >= minChars && !value.includes("://"))
       found.add(value.replace(/^(?:Bearer|Basic) +/i, ""));
   };
   const data: unknown = JSON.parse(unpacked(setupData), (name, value: unknown) => {

@@ -3,19 +3,25 @@
 import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import { MAX_SETUP_DATA_BYTES } from "../../plan/phase-limits.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
+import { withSetupText } from "../base/resources.ts";
+import { credentialsIn } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
-import type { FromPhase, PhaseSettings } from "./messages.ts";
+import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
 import { runtimeOf } from "./tools.ts";
 
+/** The history searches for this many values of this length. Even with JSON's escapes, they fit into the run's record. */
+const CREDENTIALS = { maxCount: 100, minChars: 6, maxChars: 1500 };
+
 const { phase, run, plan, inputs, guard, memory } = workerData as PhaseSettings;
 const port = parentPort!;
 const post = (message: FromPhase): void => port.postMessage(message);
-const resources = threadResources(run, inputs, post, plan);
+const resources = threadResources(run, withSetupText(inputs), post, plan);
 const epochMs = Date.now() - monotonicMs();
 const sampling = {
   plan,
@@ -32,5 +38,11 @@ void runPhase(phase, plan, context).then(({ outcome, data, error }) => {
   resources.flush();
   arena?.close();
   flushCompileCache();
-  post({ kind: "ended", end: { outcome, data, error } });
+  post({ kind: "ended", end: { outcome, data, error, ...credentialsOf(data) } });
 });
+
+function credentialsOf(data: string | null): Pick<PhaseEnd, "credentials"> {
+  if (data === null || Buffer.byteLength(data) <= MAX_SETUP_DATA_BYTES) return {};
+  const first = credentialsIn(data, CREDENTIALS.minChars).slice(0, CREDENTIALS.maxCount);
+  return { credentials: first.map((value) => value.slice(0, CREDENTIALS.maxChars)) };
+}

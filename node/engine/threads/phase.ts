@@ -2,7 +2,7 @@
 
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
-import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
@@ -59,7 +59,7 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
     else if (message.kind === "left-out") log.leaveOut(message.lines);
     else if (message.kind === "samples") onSamples?.(message.batch);
     else if (message.kind === "abort") resolve({ outcome: "aborted", data: null, error: message.reason });
-    else resolve(withinLimit(message.end));
+    else resolve(message.end);
   });
   thread.on("error", (error) => fail(`crashed: ${error instanceof Error ? error.message : String(error)}`));
   thread.on("exit", () => fail("waited for a promise that can never settle"));
@@ -78,12 +78,4 @@ function timedOut(plan: Plan, phase: Phase, timeoutMs: number): PhaseEnd {
     ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s${remedy}`),
     timedOut: true,
   };
-}
-
-function withinLimit(end: PhaseEnd): PhaseEnd {
-  const sizeBytes = Buffer.byteLength(end.data ?? "");
-  if (sizeBytes <= MAX_SETUP_DATA_BYTES) return end;
-  return failedPhase(
-    `the result of setup is ${sizeBytes} bytes as JSON, and the limit is ${MAX_SETUP_DATA_BYTES}; keep large data in a file`,
-  );
 }

@@ -7,10 +7,11 @@ import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
-import { pulse, pulseInto } from "../base/pulse.ts";
-import { NO_INPUTS } from "../base/resources.ts";
+import { beginLoading, endLoading, pulse, pulseInto } from "../base/pulse.ts";
+import { NO_INPUTS, withSetupText } from "../base/resources.ts";
 import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
+import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { Alarm } from "./alarm.ts";
 import { collectGarbage } from "./garbage.ts";
@@ -56,7 +57,7 @@ const now = () => clock.nowMs();
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
 
 const pulses = new Int32Array(settings.pulse);
-pulseInto(pulses);
+pulseInto(pulses, pulses.subarray(IS_LOADING));
 setInterval(pulse, PULSE_MS).unref();
 
 const notify = (notice: Notice): void => port.postMessage(notice);
@@ -133,12 +134,10 @@ function finish(run: RunLoad): void {
   if (runs.size === 0) flushCompileCache();
 }
 
-/** Tells the watchdog to be patient, because libraries and init code can take seconds on a busy machine. */
 function whileLoading(load: () => void): void {
-  pulses[IS_LOADING] = 1;
+  beginLoading();
   load();
-  pulse();
-  pulses[IS_LOADING] = 0;
+  endLoading();
 }
 
 /** Making a runner loads the script. The runners of the run then find it under the same resources. */
@@ -154,6 +153,8 @@ async function preload(message: PreloadMessage): Promise<void> {
   loadDataModules(plan);
   if (runsScripts) {
     whileLoading(() => loadScript(message));
+    // The init code goes on after each `await`, and that must not take the time of the load.
+    await new Promise(setImmediate);
     // A slow first request would make arrivals late, whereas VUs simply wait for it.
     if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
   } else {
@@ -174,13 +175,16 @@ function freeFiles(): void {
   collectGarbage();
 }
 
-function start(message: StartMessage): void {
+function start(sent: StartMessage): void {
+  const message = { ...sent, inputs: withSetupText(sent.inputs ?? NO_INPUTS) };
   // A script's threads end with their sandbox.
   holdsFiles ||= !runsScripts && message.plan.files !== undefined;
   whileLoading(() => {
     // A thread that replaces another has not loaded the script yet.
-    if (runsScripts && preloaded === undefined) loadScript({ ...message, inputs: message.inputs ?? NO_INPUTS });
+    if (runsScripts && preloaded === undefined) loadScript(message);
     runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
+    // Searching a large result of setup for credentials takes longer than an iteration may compute.
+    if (preloaded !== undefined) concealedOf(preloaded);
   });
   warmup?.prepare(message);
 }

@@ -139,7 +139,7 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     assert.deepEqual([target.seen.length, connections, totals.scenarios[0].scheduled], [1, 0, 3]);
   });
 
-  it("fails a phase that loops or returns too much, and keeps the requests that it made", async () => {
+  it("returns a large result of setup, fails a phase that loops, and keeps the requests that it made", async () => {
     await using target = await startTarget();
     await using run = await prepared(
       await planOfScript(`${IMPORTS} export const options = { teardownTimeout: "3s" }; export default function () {}
@@ -147,8 +147,7 @@ describe("a script in the engine", { concurrency: 4 }, () => {
         export function teardown() { http.get("${target.url}/"); for (;;); }`),
     );
     const [setup, teardown] = await Promise.all([run.phase("setup"), run.phase("teardown")]);
-    assert.deepEqual([setup.outcome, setup.data, teardown.outcome], ["failed", null, "failed"]);
-    assert.match(setup.error, /bytes as JSON, and the limit is 1048576/);
+    assert.deepEqual([JSON.parse(setup.data).length, teardown.outcome], [2 ** 17, "failed"]);
     assert.match(teardown.error, /timed out after 3 s/);
     assert.equal(countOf(teardown.series, "http_reqs"), target.seen.length);
     const cancel = new AbortController();

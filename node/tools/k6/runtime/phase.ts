@@ -77,15 +77,12 @@ function jsonOf(result: unknown, script: Script): string | null {
   }
 }
 
+/** A result that compression fits into the run's record needs no file, and so reaches agents of protocol level 3 too. */
 function fitted(json: string | null): string | null {
   const sizeBytes = Buffer.byteLength(json ?? "");
   if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;
   const text = sizeBytes <= MAX_UNPACKED_BYTES ? packed(json) : json;
-  if (text.length <= MAX_SETUP_DATA_BYTES) return text;
-  throw new Error(
-    `the result of setup is ${sizeBytes} bytes as JSON, and the limit is ${MAX_SETUP_DATA_BYTES}, or up to ` +
-      `${MAX_UNPACKED_BYTES} if compression brings it below that; keep large data in a file`,
-  );
+  return text.length <= MAX_SETUP_DATA_BYTES ? text : json;
 }
 
 function contentOf(name: string, content: unknown): string | Uint8Array {
