@@ -186,7 +186,7 @@ suite("load engine", { concurrency: 3 }, () => {
     await using target = await startTarget();
     const spawned: Worker[] = [];
     const spawn = (settings: unknown) => {
-      const worker = new Worker(new URL("../../node/engine/threads/worker.ts", import.meta.url), {
+      const worker = new Worker(new URL("../../node/engine/threads/thread.mjs", import.meta.url), {
         workerData: settings,
       });
       spawned.push(worker);
@@ -213,7 +213,7 @@ suite("load engine", { concurrency: 3 }, () => {
     });
     const spawned: Worker[] = [];
     await using harness = startEngine({}, (settings) => {
-      const worker = new Worker(new URL("../../node/engine/threads/worker.ts", import.meta.url), {
+      const worker = new Worker(new URL("../../node/engine/threads/thread.mjs", import.meta.url), {
         workerData: settings,
       });
       spawned.push(worker);

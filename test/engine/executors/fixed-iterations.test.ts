@@ -399,7 +399,7 @@ suite("fixed iterations in real load threads", { concurrency: 3 }, () => {
     });
     const spawned: Worker[] = [];
     await using harness = startEngine({}, (settings) => {
-      const worker = new Worker(new URL("../../../node/engine/threads/worker.ts", import.meta.url), {
+      const worker = new Worker(new URL("../../../node/engine/threads/thread.mjs", import.meta.url), {
         workerData: settings,
       });
       spawned.push(worker);
