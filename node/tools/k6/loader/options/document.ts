@@ -18,7 +18,7 @@ export interface ScriptParts {
   /** The options after `combineOptions`. */
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
-  /** Only under `loadswarm k6` do VUs ramp exactly as in k6. Elsewhere the key would change the plan's hash. */
+  /** This is unused. */
   readonly isK6Command?: boolean;
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
 }
@@ -57,12 +57,13 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
     setupTimeout: timeoutOf("setup", options.noSetup),
     teardownTimeout: timeoutOf("teardown", options.noTeardown),
     metrics,
-    options: { ...visible, certificatesByHost, rampsAsK6: (parts.isK6Command && hasRamp(scenarios)) || undefined },
+    options: { ...visible, certificatesByHost, rampsAsK6: hasRamp(scenarios) || undefined },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
 }
 
+/** Agents ramp VUs as k6 does only if the document says so, because stored plans must keep their load. */
 function hasRamp(scenarios: Entries): boolean {
   return Object.values(scenarios).some((scenario) => (scenario as Entries).executor === "ramping-vus");
 }
