@@ -43,13 +43,14 @@ export function dataOptionsOf(plan: Plan, index: number, owned: Owned, nowMs: ()
   const none = { ownership: null, uniqueRows: null, scriptNumbers: null, tables, deal: null };
   // An executor with fixed iterations deals them itself.
   const dealt = tables.filter(({ pool }) => pool.kind !== "iterations");
-  if (plan.numbersIterations ? dealt.length === 0 : !hasUniqueRows(plan)) return none;
+  if (!plan.numbersIterations && !hasUniqueRows(plan)) return none;
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");
   const ownership = new owners.Ownership(owned);
   const deal = (): void => {
     for (const table of dealt) if (!table.hasDealt(thread)) table.deal(thread, ownership.firstStripe());
   };
   if (plan.numbersIterations) {
+    if (dealt.length === 0) return { ...none, ownership };
     const numbers = require("./script-numbers.ts") as typeof import("./script-numbers.ts");
     return { ...none, ownership, deal, scriptNumbers: new numbers.ScriptNumbers(dealt[0]!) };
   }

@@ -69,7 +69,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (!this.#hasDealt()) {
       if (this.#awaitsLease(nowMs, lease)) return false;
       // The thread gets no iterations if other agents may have owned its share at the scenario's start.
-      this.#table.deal(this.#options.thread, ownedShareAt(lease, this.#span.startMs) ? this.#assigned : EMPTY_STRIPE);
+      const stripe = ownedShareAt(lease, this.#span.startMs) ? this.#assigned : EMPTY_STRIPE;
+      this.#table.deal(this.#options.thread, stripe, this.#options.placement);
     }
     if (this.#version !== this.#table.version) this.#followTable(nowMs >= this.#span.endMs && !this.#table.handsOver);
     this.#followLease(Math.min(nowMs, this.#span.endMs), lease);

@@ -6,6 +6,7 @@ import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
+import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
 import type { Gate } from "../base/gate.ts";
@@ -32,6 +33,9 @@ export interface ScenarioOptions {
   readonly gate: Gate;
   /** A VU of a closed-model executor starts an iteration at most once in this time. */
   readonly pacingMs?: number | undefined;
+  /** These two are those of the scenario's runner. */
+  readonly keepsIdleVus?: boolean | undefined;
+  readonly placement?: VuPlacement | undefined;
   /** This is set if the scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains an instant in swarm time. */

@@ -4,8 +4,9 @@ import { DROP_REASONS } from "../../metrics/results.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
+import type { Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
+import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
@@ -57,6 +58,7 @@ interface User extends Paced {
  */
 export class VusLoad implements ScenarioLoad {
   readonly #options: VusLoadOptions;
+  readonly #placement: VuPlacement;
   #factors: readonly Factor[];
   #plannedVus = 1;
   /** The number of VUs that share the data rows, and so the distance between one VU's consecutive rows. */
@@ -92,6 +94,7 @@ export class VusLoad implements ScenarioLoad {
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
+    this.#placement = options.placement ?? BY_NUMBER;
     this.#factors = options.factors;
     this.#span = options.span;
     this.#segments = options.segments;
@@ -189,8 +192,7 @@ export class VusLoad implements ScenarioLoad {
     const vus = this.#vusAt(nowMs - this.#span.startMs);
     const moved = stripe.low !== this.#stripe.low || stripe.width !== this.#stripe.width;
     if (moved || vus !== this.#vus) {
-      const walk = new StripeWalk(stripe);
-      for (let v = walk.seek(moved ? 0 : Math.min(vus, this.#vus)); v < vus; v = walk.next())
+      for (const v of this.#placement.between(stripe, moved ? 0 : Math.min(vus, this.#vus), vus))
         this.#activate(this.#userOf(v));
       this.#stripe = stripe;
       this.#vus = vus;
@@ -199,7 +201,7 @@ export class VusLoad implements ScenarioLoad {
       this.#rampDown(nowMs);
       if (moved)
         this.#options.inFlight.release(
-          [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isOwned(v) ? [] : [v])),
+          [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isKept(v) ? [] : [v])),
           true,
         );
     }
@@ -276,7 +278,12 @@ export class VusLoad implements ScenarioLoad {
   }
 
   #isOwned(v: number): boolean {
-    return v < this.#vus && owns(this.#stripe, v);
+    return v < this.#vus && this.#placement.owns(this.#stripe, v);
+  }
+
+  /** Returns true if the runner should keep the state of a VU that is idle. */
+  #isKept(v: number): boolean {
+    return (v < this.#vus || this.#options.keepsIdleVus === true) && this.#placement.owns(this.#stripe, v);
   }
 
   #start(user: User, nowMs: number, startMs: number): void {
@@ -322,7 +329,10 @@ export class VusLoad implements ScenarioLoad {
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
-    if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v], user.v < this.#vus);
+    if (!this.#isOwned(user.v)) {
+      if (!this.#isKept(user.v)) this.#options.inFlight.release([user.v], user.v < this.#vus);
+      return;
+    }
     if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
     if (isEarly(user, nowMs)) return gate.wake();
     // Usually the next turn starts all VUs that have become ready, because reading all responses and then writing all
@@ -330,7 +340,12 @@ export class VusLoad implements ScenarioLoad {
     // place, if each turn has to search VUs that are ramped down, or if it runs a script, which batches its own work.
     const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || Boolean(this.#options.scriptNumbers);
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
-    if (goesOn && !this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
+    if (
+      goesOn &&
+      !this.#starting &&
+      this.#placement.owns(stripeAt(this.#segments, nowMs), user.v) &&
+      gate.isOpen(startMs)
+    ) {
       this.#start(user, nowMs, startMs);
       // If this iteration ends at once, no turn is under way that would start the next.
       if (user.isReady) gate.wake();

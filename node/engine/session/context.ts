@@ -31,6 +31,8 @@ export interface SessionContext {
     readonly clock: { nowMs(): number };
     /** Returns the part of the load that this thread has now. */
     stripe?(): Stripe;
+    /** Returns every part that this thread has had in a past period of swarm time. Only a script has this. */
+    readonly stripesBetween?: ((fromMs: number, toMs: number) => readonly Stripe[]) | undefined;
   };
   /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;

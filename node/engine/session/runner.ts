@@ -1,5 +1,6 @@
 // The interface through which executors start iterations, whatever an iteration does.
 
+import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import type { Bagged } from "../base/bag.ts";
 
 /** Receives an iteration that has ended, and the monotonic time of its end. */
@@ -19,6 +20,10 @@ export interface Iteration extends Bagged {
 
 /** Runs the iterations of one scenario in one load thread, and holds what its VUs keep between their iterations. */
 export interface Runner {
+  /** If true, a VU that is ramped down keeps its state and its connections, because it may be ramped up again. */
+  readonly keepsIdleVus?: boolean;
+  /** A runner whose VUs outlast a scenario says in which thread each one runs. */
+  readonly placement?: VuPlacement;
   /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;
   /**

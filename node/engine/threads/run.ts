@@ -8,6 +8,7 @@ import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { type Factor, factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
 import type { SharedClock } from "../base/clock.ts";
@@ -199,7 +200,12 @@ export class RunLoad {
     const data = this.#dataOptionsOf(index);
     const { ownership, deal, uniqueRows } = data;
     const context = {
-      timing: { startAtMs, clock, stripe: () => stripeAt(this.#segments, clock.nowMs()) },
+      timing: {
+        startAtMs,
+        clock,
+        stripe: () => stripeAt(this.#segments, clock.nowMs()),
+        stripesBetween: ownership === null ? undefined : this.#historyOf(ownership),
+      },
       run,
       scenario: index,
       targets,
@@ -211,7 +217,8 @@ export class RunLoad {
       uniqueRows,
       intervalOf,
     };
-    const inFlight = new InFlight(runnerOf(context), worker);
+    const runner = runnerOf(context);
+    const inFlight = new InFlight(runner, worker);
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
@@ -219,10 +226,17 @@ export class RunLoad {
     const { pacingMs, gracefulStopMs } = scenario;
     const onReleased = (ks: readonly number[]): void =>
       this.#deps.onReleased?.({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
-    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased };
+    const { keepsIdleVus, placement } = runner;
+    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased, keepsIdleVus, placement };
     const load = loadOf(scenario.executor, options, this.#start, clock);
     const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
     return { load, inFlight, meter, ownership, deal, span };
+  }
+
+  /** A thread that replaces another does not know what that one has done, so it counts as having owned nothing before. */
+  #historyOf(ownership: NonNullable<Part["ownership"]>): (fromMs: number, toMs: number) => Stripe[] {
+    const knownFromMs = this.#start.isFirst === true ? Number.NEGATIVE_INFINITY : this.#deps.clock.nowMs();
+    return (fromMs, toMs) => (fromMs < knownFromMs ? [{ low: 0, width: 0 }] : ownership.stripesBetween(fromMs, toMs));
   }
 
   #dataOptionsOf(index: number): DataOptions {

@@ -54,6 +54,20 @@ export class Ownership {
     return this.followLease() < this.startMs ? NOTHING : this.periodAt(this.startMs).stripe;
   }
 
+  /** Returns every stripe that the thread owned from one past instant until just before another. */
+  stripesBetween(fromMs: number, toMs: number): Stripe[] {
+    this.followLease();
+    // The segments of an agent that has joined late may not reach back that far.
+    if (fromMs < (this.#segments[0]?.fromMs ?? fromMs)) return [NOTHING];
+    let period = this.periodAt(fromMs);
+    const stripes = [period.stripe];
+    while (period.untilMs < toMs) {
+      period = this.periodAt(period.untilMs);
+      stripes.push(period.stripe);
+    }
+    return stripes;
+  }
+
   /** Returns the stripe at a past instant up to which the lease was followed, and when it may change next. */
   periodAt(atMs: number): { readonly stripe: Stripe; readonly untilMs: number } {
     let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;

@@ -4,7 +4,8 @@
 // atomic operation, so a round is either taken or released, and never both.
 
 import type { Pool, Range, RangeOrders } from "./pools.ts";
-import { type Stripe, StripeWalk } from "./stripe.ts";
+import type { Stripe } from "./stripe.ts";
+import { BY_NUMBER } from "./vu-placement.ts";
 
 /** `take` returns these if no round is left, or if those that are left lie beyond the limit. */
 export const NONE_LEFT = -1;
@@ -85,11 +86,10 @@ export class RangeTable {
   }
 
   /** Gives a thread all rounds of the VUs in its stripe at the scenario's start, unless it has had them before. */
-  deal(thread: number, stripe: Stripe): void {
+  deal(thread: number, stripe: Stripe, placement = BY_NUMBER): void {
     if (Atomics.exchange(this.#words, DEALT + thread, 1) === 1) return;
     const { vus, total } = this.pool;
-    const walk = new StripeWalk(stripe);
-    for (let vu = walk.seek(0); vu < vus; vu = walk.next())
+    for (const vu of placement.between(stripe, 0, vus))
       this.#store(vu, 0, Math.max(0, Math.ceil((total - vu) / vus)), thread);
     Atomics.add(this.#words, VERSION, 1);
     // A crash loses all of the iterations until the core has heard of them and has told its backup.

@@ -16,21 +16,39 @@ export function plannedVus(executor: Executor): number {
  * ones get ids above all those, and the scenarios take turns there.
  */
 export function vuIdsOf({ scenarios }: Pick<Plan, "scenarios">, scenario: number): (vu: number) => number {
-  const blocks: { readonly of: Scenario; readonly first: number; readonly end: number }[] = [];
-  for (const each of scenarios) {
-    const size = plannedVus(each.executor);
-    const taken = blocks.filter(({ of }) => of.startTimeMs < endOf(each) && each.startTimeMs < endOf(of));
-    let first = 0;
-    for (const block of taken.sort((a, b) => a.first - b.first))
-      if (block.first < first + size) first = Math.max(first, block.end);
-    blocks.push({ of: each, first, end: first + size });
-  }
+  const blocks = blocksOf(scenarios);
   const { first, end } = blocks[scenario]!;
   const planned = end - first;
   const firstExtra = Math.max(...blocks.map((block) => block.end)) + scenario;
   return (vu) => 1 + (vu < planned ? first + vu : firstExtra + (vu - planned) * scenarios.length);
 }
 
-function endOf({ startTimeMs, executor, gracefulStopMs }: Scenario): number {
+/** The planned VUs of a scenario have the ids first < id <= end. */
+export interface IdBlock {
+  readonly of: Scenario;
+  readonly first: number;
+  readonly end: number;
+}
+
+export function blocksOf(scenarios: readonly Scenario[]): IdBlock[] {
+  const blocks: IdBlock[] = [];
+  for (const each of scenarios) {
+    const size = plannedVus(each.executor);
+    const taken = blocks.filter(({ of }) => overlap(of, each));
+    let first = 0;
+    for (const block of taken.sort((a, b) => a.first - b.first))
+      if (block.first < first + size) first = Math.max(first, block.end);
+    blocks.push({ of: each, first, end: first + size });
+  }
+  return blocks;
+}
+
+/** Returns true if two scenarios may have iterations in flight at the same time. */
+export function overlap(a: Scenario, b: Scenario): boolean {
+  return a.startTimeMs < endOf(b) && b.startTimeMs < endOf(a);
+}
+
+/** Returns the time since the start of the run at which a scenario's last iterations are interrupted. */
+export function endOf({ startTimeMs, executor, gracefulStopMs }: Scenario): number {
   return startTimeMs + executorDurationMs(executor) + gracefulStopMs;
 }

@@ -28,6 +28,10 @@ export interface VuHost {
 /** A module that the bundler adds assigns to this name the loaders of the modules with computed names. */
 export const REQUIRED_MODULES = "__k6RequiredModules";
 
+/** These globals hold the first `__ITER` and `iterationInScenario` that a VU had in its thread, unless those were 0. */
+export const FIRST_ITER = "__k6FirstIter";
+export const FIRST_IN_SCENARIO = "__k6FirstInScenario";
+
 /** This comment precedes each direct call of `eval` in the compiled code. */
 export const DIRECT_EVAL_MARK = "/*direct*/";
 

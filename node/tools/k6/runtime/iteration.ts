@@ -5,6 +5,8 @@ import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
+import { FIRST_IN_SCENARIO, FIRST_ITER } from "./contract.ts";
+import type { IterationCounter } from "./iteration-counter.ts";
 import { Delay } from "./vu/event-loop.ts";
 import type { Scope } from "./vu/scope.ts";
 import type { Listener, Outcome, Vu } from "./vu/vu.ts";
@@ -12,7 +14,7 @@ import type { Listener, Outcome, Vu } from "./vu/vu.ts";
 const TAGGED_ITERATIONS = `${INTERNAL_PREFIX}iterations`;
 const TAGGED_DURATION = `${INTERNAL_PREFIX}iteration_duration`;
 
-/** What a runner keeps for each of its VUs. */
+/** The place of a VU in one scenario. */
 export interface Seat {
   readonly scope: Scope;
   readonly session: Session;
@@ -21,6 +23,17 @@ export interface Seat {
   vu: Vu | null;
   /** This is the VU's own copy of what setup returned. */
   data: unknown;
+  /** These count `__ITER`, which goes on in later scenarios, and `iterationInScenario`. */
+  readonly inTest: IterationCounter;
+  readonly inScenario: IterationCounter;
+  /** With `per-vu-iterations`, iteration k is its VU's number floor(k / roundSize) in any thread. Otherwise this is 0. */
+  readonly roundSize: number;
+  /** True if no earlier scenario has a VU with the same id. */
+  readonly isFirstScenario: boolean;
+  /** This is the latest iteration, which may have ended. */
+  iteration: Iteration | null;
+  /** True if a later scenario has taken the VU. */
+  isVacated: boolean;
   createVu(): Vu;
 }
 
@@ -50,7 +63,10 @@ export class ScriptIteration implements Iteration, Listener {
     this.#startMs = startMs;
     seat.session.begin(intendedMs, startMs);
     seat.scope.script.counts.vusActive++;
-    if (seat.vu !== null) this.#run(seat.vu);
+    seat.iteration = this;
+    // An arrival may start a little late, and so after its scenario's graceful stop.
+    if (seat.isVacated) this.interrupt();
+    else if (seat.vu !== null) this.#run(seat.vu);
     else (this.#running = seat.createVu()).init(this);
     // The executor leaves a VU whose iteration ended at once to its next turn, which may be far off.
     if (this.#state === "ended") seat.scope.context.gate.wake();
@@ -111,7 +127,15 @@ export class ScriptIteration implements Iteration, Listener {
     const seat = this.#seat;
     this.#running = vu;
     vu.iterationInTest = this.#k;
-    vu.globals.__ITER = ++vu.iteration;
+    const { inTest, inScenario, roundSize } = seat;
+    const isFirst = inScenario.first < 0;
+    const round = roundSize > 0 ? Math.floor(this.#k / roundSize) : undefined;
+    vu.iterationInScenario = inScenario.take(round);
+    vu.globals.__ITER = vu.iteration = inTest.take(seat.isFirstScenario ? round : undefined);
+    if (isFirst) {
+      noteFirst(vu, FIRST_ITER, inTest.first);
+      noteFirst(vu, FIRST_IN_SCENARIO, inScenario.first);
+    }
     vu.run(seat.scope.scenario!.exec ?? "default", seat.data, "", this);
   }
 
@@ -143,4 +167,9 @@ export class ScriptIteration implements Iteration, Listener {
     this.#seat.scope.script.counts.vusActive--;
     this.#onEnd(this, endMs);
   }
+}
+
+/** Most VUs never move, and are spared the property. A script that lists its globals does not see it. */
+function noteFirst({ globals }: Vu, name: string, value: number): void {
+  if (value !== (globals[name] ?? 0)) Object.defineProperty(globals, name, { value, configurable: true });
 }

@@ -3,32 +3,35 @@
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
-import { Session } from "../../../engine/session/session.ts";
 import { VUS_MOVED } from "../../../metrics/series/series.ts";
-import { vuIdsOf } from "../../../plan/schedule/vu-ids.ts";
+import type { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import { clientOf } from "./http/client.ts";
 import { ScriptIteration, type Seat } from "./iteration.ts";
 import { scriptOf } from "./load-script.ts";
+import { VuPool } from "./vu-pool.ts";
 import { Scope } from "./vu/scope.ts";
 import { Vu } from "./vu/vu.ts";
 
 export class ScriptRunner implements Runner {
+  readonly keepsIdleVus = true;
+  readonly placement: VuPlacement;
   readonly #scope: Scope;
-  readonly #vuIdOf: (vu: number) => number;
+  readonly #pool: VuPool;
   readonly #seats = new Map<number, Seat>();
 
   /**
    * Runs the scenario `context.scenario` of a plan with a script. `context.resources` must have the plan's files. With
-   * `skipsThinking`, `sleep` takes no time.
+   * `skipsThinking`, `sleep` takes no time. The scenarios of a run share one `pool`.
    */
-  constructor(plan: Plan, context: SessionContext, skipsThinking = false) {
+  constructor(plan: Plan, context: SessionContext, skipsThinking = false, pool = new VuPool(plan)) {
     const scenario = plan.scenarios[context.scenario]!;
     const script = scriptOf(plan, context.resources);
     this.#scope = new Scope(script, plan, context, scenario, scenario.exec ?? "default");
     this.#scope.skipsThinking = skipsThinking;
-    this.#vuIdOf = vuIdsOf(plan, context.scenario);
+    this.#pool = pool;
+    this.placement = pool.placements[context.scenario]!;
     clientOf(this.#scope);
     this.#prepare();
   }
@@ -39,7 +42,9 @@ export class ScriptRunner implements Runner {
 
   release(vus: readonly number[], haveMoved: boolean): void {
     const { context, scenario, script } = this.#scope;
-    const initialised = vus.filter((vu) => (this.#seats.get(vu)?.vu ?? null) !== null).length;
+    const seats = vus.flatMap((vu) => this.#seats.get(vu) ?? []);
+    const initialised = seats.filter(({ vu }) => vu !== null).length;
+    for (const seat of seats) this.#pool.release(seat);
     for (const vu of vus) this.#seats.delete(vu);
     script.counts.vusInitialized -= initialised;
     if (haveMoved && initialised > 0) {
@@ -64,15 +69,7 @@ export class ScriptRunner implements Runner {
   }
 
   #seat(vu: number): Seat {
-    const scope = this.#scope;
-    const seat: Seat = {
-      scope,
-      session: new Session(scope.context, vu),
-      minDurationMs: scope.skipsThinking ? 0 : scope.script.options.minIterationDurationMs,
-      vu: null,
-      data: undefined,
-      createVu: () => new Vu(scope.script, this.#vuIdOf(vu), BUILTINS),
-    };
+    const seat = this.#pool.seat(this.#scope, vu);
     this.#seats.set(vu, seat);
     return seat;
   }

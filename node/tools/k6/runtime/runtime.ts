@@ -2,8 +2,12 @@
 
 import type { Runtime } from "../../../engine/threads/runners.ts";
 import { ScriptRunner } from "./runner.ts";
+import { VuPool } from "./vu-pool.ts";
 
 export const runtime: Runtime = {
-  runnersOf: (plan, skipsThinking) => (context) => new ScriptRunner(plan, context, skipsThinking),
+  runnersOf(plan, skipsThinking) {
+    const pool = new VuPool(plan);
+    return (context) => new ScriptRunner(plan, context, skipsThinking, pool);
+  },
   runPhase: async (phase, plan, context) => (await import("./phase.ts")).runScriptPhase(phase, plan, context),
 };

@@ -155,7 +155,7 @@ test("a host that is not allowed drops the iteration, fails setup, and is named 
   assert.deepEqual([outcome, error, target.seen], ["failed", script.logs[0], []]);
 });
 
-test("each VU has its own variables, modules and seed, and one that has moved starts afresh", async () => {
+test("each VU has its own variables, modules and seed, and one that has moved loses them", async () => {
   using script = await load(`import { randomSeed } from "k6";
     let runs = 0;
     if (__VU === 1) http.patched = true;
@@ -166,7 +166,7 @@ test("each VU has its own variables, modules and seed, and one that has moved st
   await script.iterate(0);
   const lines = script.logs.map((line) => line.split(" "));
   const states = lines.map((words) => words.slice(0, 4).join(" "));
-  assert.deepEqual(states, ["1 0 1 true", "2 0 1 undefined", "1 1 2 true", "1 0 1 true"]);
+  assert.deepEqual(states, ["1 0 1 true", "2 0 1 undefined", "1 1 2 true", "1 2 1 true"]);
   assert.deepEqual(
     lines.map((words) => words[4] === lines[0][4]),
     [true, true, false, true],

@@ -50,11 +50,14 @@ export async function loadFile(file: string, settings = {}) {
   const standalone = standaloneContext(plan, { run: "run", guard: new TargetGuard(policy), memory, resources });
   const context = { ...standalone, gate: gate ?? standalone.gate };
   const runner = new ScriptRunner(plan, context);
-  let k = 0;
+  const rounds = new Map();
   /** Starts an iteration, and returns it with a promise of its end. */
   const start = (vu = 0) => {
     const { promise: ended, resolve: onEnd } = Promise.withResolvers();
-    const iteration = runner.iterationOf(k, vu, k++, onEnd);
+    const round = rounds.get(vu) ?? 0;
+    rounds.set(vu, round + 1);
+    const k = vu + executor.vus * round;
+    const iteration = runner.iterationOf(k, vu, k, onEnd);
     iteration.begin(null, monotonicMs());
     return { iteration, ended };
   };

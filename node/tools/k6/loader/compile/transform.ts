@@ -6,6 +6,7 @@ import { type ErrorCode, LoadswarmError } from "../../../../common/errors.ts";
 import { absenceOf } from "../../runtime/modules.ts";
 import { Analysis, type Refuse } from "./analysis.ts";
 import { Edits } from "./edits.ts";
+import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, lowerIteration, lowerParameters } from "./lowering.ts";
 import { extensionFinder, vusMayMakeCode } from "./requirements.ts";
@@ -81,6 +82,7 @@ export function transform(bundled: BundledModule, analysed: Analysed): Transform
   for (const node of syntax.nodes) {
     linking.rewrite(node);
     waiting.rewrite(node);
+    rewriteFirstIterationTest(edits, node, `${prefix}g`);
   }
 
   const [outerHead, outerTail] = linking.aroundProgram();

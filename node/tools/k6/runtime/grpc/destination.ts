@@ -63,8 +63,11 @@ export class Destination {
     return Object.assign(step, { metadata, timeoutMs, headers: [...this.#headers, ...timeout, ...metadata] });
   }
 
-  /** Adds k6's tags of a call. The path becomes the tag `name`, unless the script has set that. */
-  operationOf(step: Step, path: string, tags: TagSet): CallOperation {
+  /**
+   * Adds k6's tags of a call. The path becomes the tag `name`, unless the script has set that. `scope` is that of the
+   * call, because a client stays connected when a later scenario takes its VU.
+   */
+  operationOf(scope: Scope, step: Step, path: string, tags: TagSet): CallOperation {
     let operation = step.operations.get(tags);
     if (operation !== undefined) return operation;
     const [, service, method] = path.split("/") as [string, string, string];
@@ -74,7 +77,7 @@ export class Destination {
       method,
       ...(tags.table.isSelectedBy("url") && { url: this.#address + path }),
     });
-    step.operations.set(tags, (operation = new CallOperation(this.scope, all)));
+    step.operations.set(tags, (operation = new CallOperation(scope, all)));
     return operation;
   }
 }

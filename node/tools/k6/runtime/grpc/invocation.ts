@@ -46,7 +46,7 @@ export class Invocation extends ChannelCall implements Staged {
     this.#bytes = step.bytes!;
     this.#rpc = rpc;
     this.#discards = params.discardsResponse;
-    this.#operation = destination.operationOf(step, path, tags.withAll(params.tags));
+    this.#operation = destination.operationOf(channel.vu.scope!, step, path, tags.withAll(params.tags));
     this.#request = this.requestOf(path, step, text);
     this.response = new Promise((resolve) => (this.#resolve = resolve));
   }

@@ -36,7 +36,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     super(channel);
     const { destination, vu } = channel;
     const step = destination.stepOf(path, params.metadata, params.timeoutMs);
-    const operation = destination.operationOf(step, path, tags.withAll(params.tags));
+    const operation = destination.operationOf(vu.scope!, step, path, tags.withAll(params.tags));
     this.#rpc = rpc;
     this.#discards = params.discardsResponse;
     vu.loop.hold();

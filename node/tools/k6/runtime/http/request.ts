@@ -20,6 +20,7 @@ export type ResponseType = "text" | "binary" | "none";
 export class Sender {
   readonly vu: Vu;
   expected: ExpectedStatuses | null = DEFAULT_STATUSES;
+  #scope: Vu["scope"] = null;
   #client: HttpClient | null = null;
   #latest: Target | null = null;
 
@@ -27,14 +28,21 @@ export class Sender {
     this.vu = vu;
   }
 
-  /** The VU must have left the init context. */
+  /** The VU must have left the init context. Each of its scenarios has another client. */
   get client(): HttpClient {
-    return (this.#client ??= clientOf(this.vu.scope!));
+    const { scope } = this.vu;
+    if (scope !== this.#scope) {
+      this.#scope = scope;
+      this.#client = clientOf(scope!);
+      this.#latest = null;
+    }
+    return this.#client!;
   }
 
   /** Throws an InvalidRequest if the text is not a URL. */
   targetOf(url: string): Target {
-    return (this.#latest = this.client.targetOf(url, this.#latest));
+    const { client } = this;
+    return (this.#latest = client.targetOf(url, this.#latest));
   }
 }
 

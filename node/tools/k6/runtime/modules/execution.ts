@@ -4,6 +4,7 @@ import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
 import { asK6Writes, derivedOptions } from "../../plan/options.ts";
+import { idsOf } from "../vu/ids.ts";
 import { METADATA } from "../vu/metadata.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";
@@ -66,15 +67,10 @@ const scenarioView = viewOf({
 
 const countsOf = (vu: Vu): Script["counts"] => scopeOf(vu, "instance information").script.counts;
 
-/** Returns the most VUs that the scenarios need at one time, without those that an arrival rate adds on demand. */
-function preparedVusOf({ scenarios, script }: Plan): number {
-  const written = script!.options["scenarios"] as Record<string, { preAllocatedVUs?: number }> | undefined;
-  const sizeOf = ({ name, executor }: Scenario): number => written?.[name]?.preAllocatedVUs ?? plannedVus(executor);
-  const runsAt = ({ startTimeMs, executor, gracefulStopMs }: Scenario, atMs: number): boolean =>
-    startTimeMs <= atMs && atMs < startTimeMs + executorDurationMs(executor) + gracefulStopMs;
-  const totalAt = ({ startTimeMs }: Scenario): number =>
-    scenarios.reduce((total, each) => total + (runsAt(each, startTimeMs) ? sizeOf(each) : 0), 0);
-  return Math.max(...scenarios.map(totalAt));
+/** Returns the highest id of the planned VUs, without those that an arrival rate adds on demand. */
+function preparedVusOf(plan: Plan): number {
+  const written = plan.script!.options["scenarios"] as Record<string, { preAllocatedVUs?: number }> | undefined;
+  return idsOf(plan).highestOf(({ name, executor }) => written?.[name]?.preAllocatedVUs ?? plannedVus(executor));
 }
 
 const instanceView = viewOf({
@@ -83,7 +79,7 @@ const instanceView = viewOf({
   iterationsInterrupted: (vu) => countsOf(vu).iterationsInterrupted,
   vusActive: (vu) => countsOf(vu).vusActive,
   // k6 initialises all planned VUs before setup, so scripts create or divide their data by this number.
-  vusInitialized: (vu) => Math.max(countsOf(vu).vusInitialized, preparedVusOf(vu.scope!.plan)),
+  vusInitialized: (vu) => Math.max(countsOf(vu).vusInitialized, vu.id, preparedVusOf(vu.scope!.plan)),
 });
 
 const active = (vu: Vu): Vu => {
@@ -95,7 +91,7 @@ const vuView = viewOf({
   idInInstance: (vu) => active(vu).id,
   idInTest: (vu) => active(vu).id,
   iterationInInstance: (vu) => Math.max(0, active(vu).iteration),
-  iterationInScenario: (vu) => Math.max(0, active(vu).iteration),
+  iterationInScenario: (vu) => Math.max(0, active(vu).iterationInScenario),
   tags: (vu) => metricsOf(vu).tags,
   metrics: metricsOf,
 });
@@ -142,7 +138,8 @@ const metrics = new WeakMap<Vu, { readonly tags: object; readonly metadata: obje
 
 /** Only the outputs of single samples show metadata. */
 function metricsOf(vu: Vu): { readonly tags: object; readonly metadata: object } {
-  if (!metrics.has(active(vu))) {
+  // A VU loses its metadata and its tags when another scenario takes it.
+  if (!METADATA.has(active(vu))) {
     const metadata = new Proxy<Record<string, string>>(
       {},
       { set: (values, name, value) => Reflect.set(values, name, tagValueOf(String(name), value)) },

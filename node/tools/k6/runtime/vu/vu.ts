@@ -6,7 +6,7 @@ import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { VuHost } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { CANCELLED, EventLoop, type LoopOwner } from "./event-loop.ts";
-import { metadataOf } from "./metadata.ts";
+import { METADATA, metadataOf } from "./metadata.ts";
 import type { Scope } from "./scope.ts";
 import type { Script } from "./script.ts";
 import type { TagSet } from "./tags.ts";
@@ -47,6 +47,7 @@ export class Vu implements VuHost, LoopOwner {
   group = "";
   /** This is `__ITER`, and -1 before the first iteration. */
   iteration = -1;
+  iterationInScenario = -1;
   iterationInTest = -1;
   isInit = true;
   /** A muted VU logs nothing. */
@@ -58,6 +59,8 @@ export class Vu implements VuHost, LoopOwner {
   readonly #modules: Record<string, Record<string, unknown>> = {};
   #listener: Listener | null = null;
   #sampler: Sampler | null = null;
+  /** This is `__ENV` as the init code has left it, without the variables of any scenario. */
+  #env: unknown;
 
   constructor(script: Script, id: number, builtins: Builtins) {
     this.script = script;
@@ -93,17 +96,24 @@ export class Vu implements VuHost, LoopOwner {
     this.loop.runInit();
   }
 
-  /** Ends the init context, and lets the VU send and record. */
+  /**
+   * Ends the init context, and lets the VU send and record. As in k6, a later scenario that takes the VU gets its
+   * variables and cookies, but not the tags, the metadata or the `env` of the earlier one.
+   */
   activate(scope: Scope, session: Session): void {
+    if (this.isInit) this.#env = this.globals.__ENV;
+    METADATA.delete(this);
+    this.group = "";
     this.isInit = false;
     this.scope = scope;
     this.session = session;
     this.tags = scope.tags;
     this.#sampler = scope.context.arena.series.sampler;
     if (this.#sampler !== null) this.#sampler.customMetrics = this.script.metrics;
-    if (this.globals.__ENV !== undefined && this.script.options.freezesEnv)
-      this.globals.__ENV = Object.freeze({ ...this.script.source.env, ...scope.scenario?.env });
-    else if (this.globals.__ENV !== undefined) Object.assign(this.globals.__ENV as object, scope.scenario?.env);
+    if (this.#env === undefined) return;
+    const own = scope.scenario?.env ?? {};
+    this.globals.__ENV = Object.keys(own).length === 0 ? this.#env : { ...this.#env, ...own };
+    if (this.script.options.freezesEnv) Object.freeze(this.globals.__ENV);
   }
 
   /** Calls an exported function in a group. The listener may hear of its end before this method returns. */

@@ -1,0 +1,35 @@
+// Decides which load thread runs a VU of a closed-model scenario.
+
+import { owns, type Stripe, StripeWalk } from "./stripe.ts";
+
+/** Returns the numbers that a VU had in the scenarios that used it before, beginning with the earliest. */
+export type EarlierNumbers = (vu: number) => readonly number[];
+
+/**
+ * A VU runs on the agent whose stripe contains the position of its number, and usually in the thread whose stripe does.
+ * But a script's variables cannot leave their thread. So a VU that an earlier scenario used on the same agent stays in
+ * the thread that it had then, even if it has another number now.
+ */
+export class VuPlacement {
+  readonly #earlierNumbers: EarlierNumbers | undefined;
+
+  constructor(earlierNumbers?: EarlierNumbers) {
+    this.#earlierNumbers = earlierNumbers;
+  }
+
+  /** Returns true if the thread with this stripe runs the VU. */
+  owns(stripe: Stripe, vu: number): boolean {
+    const { within } = stripe;
+    if (this.#earlierNumbers === undefined || within === undefined) return owns(stripe, vu);
+    return owns(within, vu) && owns(stripe, this.#earlierNumbers(vu).find((number) => owns(within, number)) ?? vu);
+  }
+
+  /** Lists the VUs from <= v < to of the thread with this stripe, in ascending order. */
+  *between(stripe: Stripe, from: number, to: number): Generator<number> {
+    const walk = new StripeWalk(this.#earlierNumbers === undefined ? stripe : (stripe.within ?? stripe));
+    for (let vu = walk.seek(from); vu < to; vu = walk.next()) if (this.owns(stripe, vu)) yield vu;
+  }
+}
+
+/** Places each VU by its present number alone. */
+export const BY_NUMBER = new VuPlacement();

@@ -1,0 +1,104 @@
+// Keeps the VUs of a script that one load thread has, and passes each from a scenario to the next one that uses its id.
+
+import type { SessionContext } from "../../../engine/session/context.ts";
+import { Session } from "../../../engine/session/session.ts";
+import { endOf } from "../../../plan/schedule/vu-ids.ts";
+import { BY_NUMBER, VuPlacement } from "../../../plan/schedule/vu-placement.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { BUILTINS } from "./builtins.ts";
+import { IterationCounter } from "./iteration-counter.ts";
+import type { Seat } from "./iteration.ts";
+import { idsOf, type Use, type VuIds } from "./vu/ids.ts";
+import type { Scope } from "./vu/scope.ts";
+import { Vu } from "./vu/vu.ts";
+
+export class VuPool {
+  /** Each scenario has one. An arrival rate needs VUs in the threads of its arrivals, so it cannot follow earlier ones. */
+  readonly placements: readonly VuPlacement[];
+  readonly #plan: Plan;
+  readonly #ids: VuIds;
+  /** The latest seat of each id. */
+  readonly #seats = new Map<number, Seat>();
+  /** For each id that has left this thread, the index of the scenario in which it last did. */
+  readonly #leftIn = new Map<number, number>();
+
+  constructor(plan: Plan) {
+    this.#plan = plan;
+    this.#ids = idsOf(plan);
+    this.placements = plan.scenarios.map(({ executor, startTimeMs }, scenario) => {
+      if ("curve" in executor || startTimeMs === 0) return BY_NUMBER;
+      const numbers = new Map<number, number[]>();
+      const find = (vu: number): number[] => this.#ids.usesBefore({ scenario, vu }).map((use) => use.vu);
+      return new VuPlacement((vu) => numbers.getOrInsertComputed(vu, find));
+    });
+  }
+
+  /** Returns a new seat for a VU of the scope's scenario. The VU has its variables if it was in this thread before. */
+  seat(scope: Scope, vu: number): Seat {
+    const use = { scenario: scope.context.scenario, vu };
+    const id = this.#ids.idOf(use);
+    const earlier = this.#ids.usesBefore(use);
+    const { executor, startTimeMs } = scope.scenario!;
+    const before = this.#seats.get(id);
+    const seat: Seat = {
+      scope,
+      session: new Session(scope.context, vu),
+      minDurationMs: scope.skipsThinking ? 0 : scope.script.options.minIterationDurationMs,
+      vu: before?.vu ?? null,
+      data: before?.data,
+      inTest: before?.inTest ?? new IterationCounter(),
+      inScenario: new IterationCounter(),
+      roundSize: executor.kind === "per-vu-iterations" ? executor.vus : 0,
+      isFirstScenario: earlier.length === 0,
+      iteration: null,
+      isVacated: before !== undefined && before.scope.scenario!.startTimeMs > startTimeMs,
+      createVu: () => new Vu(scope.script, id, BUILTINS),
+    };
+    if (seat.isVacated) return seat;
+    if (before !== undefined) vacate(before);
+    seat.vu?.activate(scope, seat.session);
+    this.#seats.set(id, seat);
+    this.#skipUsedNumbers(seat, earlier, before);
+    return seat;
+  }
+
+  /** Forgets a VU that runs in another thread from now on. */
+  release({ scope: { context }, session, isVacated }: Seat): void {
+    if (isVacated) return;
+    const id = this.#ids.idOf({ scenario: context.scenario, vu: session.vu });
+    this.#seats.delete(id);
+    this.#leftIn.set(id, context.scenario);
+  }
+
+  /** `before` is the seat that the VU had in this thread, if any. */
+  #skipUsedNumbers(seat: Seat, earlier: readonly Use[], before: Seat | undefined): void {
+    const { scope, session, inTest, inScenario, roundSize, isFirstScenario } = seat;
+    const { context, startAtMs, scenario } = scope;
+    const use = { scenario: context.scenario, vu: session.vu };
+    const leftIn = this.#leftIn.get(this.#ids.idOf(use));
+    const elapsedMs = scope.swarmNowMs() - startAtMs;
+    const hasMoved = leftIn === use.scenario || !this.#wasAlwaysHere(use, context);
+    if (hasMoved && roundSize === 0) inScenario.skip(elapsedMs - scenario!.startTimeMs);
+    if (roundSize > 0 && isFirstScenario) return;
+    // A VU that was here in an earlier scenario has already skipped the numbers of those before that one.
+    const last = earlier.findIndex((one) => one.scenario === before?.scope.context.scenario);
+    const hasStayed = earlier.slice(Math.max(0, last)).every((one) => this.#wasAlwaysHere(one, context));
+    if (hasMoved || !hasStayed || (before === undefined && leftIn !== undefined)) inTest.skip(elapsedMs);
+  }
+
+  /** Returns true if no other thread can have run the VU in that scenario so far. */
+  #wasAlwaysHere({ scenario, vu }: Use, { timing }: SessionContext): boolean {
+    if (timing?.stripesBetween === undefined) return true;
+    const planned = this.#plan.scenarios[scenario]!;
+    const toMs = Math.min(timing.clock.nowMs(), timing.startAtMs + endOf(planned));
+    const stripes = timing.stripesBetween(timing.startAtMs + planned.startTimeMs, toMs);
+    return stripes.every((stripe) => this.placements[scenario]!.owns(stripe, vu));
+  }
+}
+
+/** The graceful stop of the seat's scenario is over, but its executor may not have had its turn yet. */
+function vacate(seat: Seat): void {
+  seat.iteration?.interrupt();
+  seat.isVacated = true;
+  seat.vu = null;
+}

@@ -1,0 +1,90 @@
+// Gives the VUs of a script their `__VU`, and tells which scenarios use each id.
+
+import { blocksOf, type IdBlock, overlap, plannedVus, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
+import type { Plan, Scenario } from "../../../../plan/types.ts";
+
+/** In the scenario with this index, a VU has this number. */
+export interface Use {
+  readonly scenario: number;
+  readonly vu: number;
+}
+
+/** The VUs of a scenario from `firstVu` on have the ids first < id <= end. */
+interface Piece extends IdBlock {
+  readonly firstVu: number;
+}
+
+/**
+ * k6 has only as many VUs as its scenarios need at one time, and scripts index their data by `__VU`. A block of
+ * consecutive ids can reach beyond that number, so its upper part takes the lower ids that are unused at the time. No
+ * other id changes, and so none collides with those of an agent of the previous release, which knows only the blocks.
+ */
+export class VuIds {
+  readonly #scenarios: readonly Scenario[];
+  /** The pieces are in the order in which their scenarios start. */
+  readonly #pieces: Piece[] = [];
+  readonly #unplanned: readonly ((vu: number) => number)[];
+
+  constructor({ scenarios }: Pick<Plan, "scenarios">) {
+    this.#scenarios = scenarios;
+    this.#unplanned = scenarios.map((_, scenario) => vuIdsOf({ scenarios }, scenario));
+    const blocks = blocksOf(scenarios).sort((a, b) => a.of.startTimeMs - b.of.startTimeMs);
+    const needed = Math.max(...scenarios.map((scenario) => neededAtStartOf(scenario, scenarios)));
+    for (const block of blocks) {
+      const taken = [...blocks, ...this.#pieces].filter(({ of }) => of === block.of || overlap(of, block.of));
+      let { end } = block;
+      for (const [first, gapEnd] of gapsBelow(needed, taken)) {
+        const count = Math.min(gapEnd - first, end - Math.max(needed, block.first));
+        if (count <= 0) break;
+        end -= count;
+        this.#pieces.push({ of: block.of, first, end: first + count, firstVu: end - block.first });
+      }
+      this.#pieces.push({ ...block, end, firstVu: 0 });
+    }
+  }
+
+  idOf({ scenario, vu }: Use): number {
+    const piece = this.#pieces.find(
+      ({ of, first, end, firstVu }) => of === this.#scenarios[scenario] && firstVu <= vu && vu < firstVu + end - first,
+    );
+    return piece === undefined ? this.#unplanned[scenario]!(vu) : 1 + piece.first + vu - piece.firstVu;
+  }
+
+  /** Returns how the scenarios that have ended by the start of this one used the same id, beginning with the earliest. */
+  usesBefore(use: Use): Use[] {
+    const id = this.idOf(use);
+    const { startTimeMs } = this.#scenarios[use.scenario]!;
+    return this.#pieces
+      .filter(({ of, first, end }) => of.startTimeMs < startTimeMs && first < id && id <= end)
+      .map(({ of, first, firstVu }) => ({ scenario: this.#scenarios.indexOf(of), vu: firstVu + id - 1 - first }));
+  }
+
+  /** Returns the highest id of the first `countOf(scenario)` VUs of all scenarios. */
+  highestOf(countOf: (scenario: Scenario) => number): number {
+    const highest = this.#pieces.map(({ of, first, end, firstVu }) => {
+      const count = Math.min(end - first, countOf(of) - firstVu);
+      return count > 0 ? first + count : 0;
+    });
+    return Math.max(...highest);
+  }
+}
+
+function neededAtStartOf(scenario: Scenario, scenarios: readonly Scenario[]): number {
+  const running = scenarios.filter((each) => each.startTimeMs <= scenario.startTimeMs && overlap(each, scenario));
+  return running.reduce((sum, { executor }) => sum + plannedVus(executor), 0);
+}
+
+function* gapsBelow(limit: number, taken: readonly IdBlock[]): Generator<[first: number, end: number]> {
+  let first = 0;
+  for (const block of [...taken.toSorted((a, b) => a.first - b.first), { first: limit, end: limit }]) {
+    const end = Math.min(block.first, limit);
+    if (first < end) yield [first, end];
+    first = Math.max(first, block.end);
+  }
+}
+
+const known = new WeakMap<Plan, VuIds>();
+
+export function idsOf(plan: Plan): VuIds {
+  return known.getOrInsertComputed(plan, () => new VuIds(plan));
+}
