@@ -8,8 +8,8 @@ import type { RunInputs } from "../base/resources.ts";
 const MIN_CHARS = 8;
 /** Each value costs memory in every load thread, so a setup that logs in more users has only this many masked. */
 const MAX_VALUES = 1000;
-/** A setup that returns nothing but a text usually returns a token. */
-const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,}$/;
+/** A setup that returns nothing but a text usually returns a token. No header could hold a longer one. */
+const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
 
