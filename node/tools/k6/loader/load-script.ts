@@ -91,7 +91,7 @@ export async function loadScript(
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays({ bundle, opened: opened.contents }, init, warnOf);
     const parts = { name, env, options, functions, metrics, ...withRows };
-    const loaded = planOf(file, { ...parts, isK6Command: flags.k6 !== undefined }, warnOf);
+    const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
       "setup",

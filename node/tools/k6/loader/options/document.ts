@@ -18,8 +18,6 @@ export interface ScriptParts {
   /** The options after `combineOptions`. */
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
-  /** This is unused. */
-  readonly isK6Command?: boolean;
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
 }
 
