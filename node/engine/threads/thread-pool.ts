@@ -63,7 +63,7 @@ export class ThreadPool {
 
   /** Spawns the threads. Does nothing if they are already running. */
   start(): void {
-    if (this.#slots.length > 0) return;
+    if (this.#slots.length > 0 || this.#closed) return;
     // The agent does this for a sandbox, which may not read /proc.
     if (!this.#options.settings.runsScripts) lowerHelperThreads();
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
@@ -135,6 +135,7 @@ export class ThreadPool {
     const watched: Watched = {
       pulse,
       isUp: false,
+      cpuMs: () => worker.cpuUsage().then(({ user, system }) => (user + system) / 1000),
       hung: () => end(slot, settings.runsScripts ? SCRIPT_HUNG : FLOW_HUNG),
     };
     this.#watchdog.watch(watched);

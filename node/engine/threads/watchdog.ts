@@ -5,12 +5,16 @@ export const PULSE_MS = 250;
 
 const CHECK_INTERVAL_MS = 1000;
 /**
- * A thread counts as hung after this many consecutive checks without a pulse. A lower value would kill threads on a
- * machine that is merely overloaded. Suspending the whole process is harmless, because the checks stop too.
+ * A thread that computes counts as hung after this many consecutive checks without a pulse. A lower value would end
+ * scripts that compute on purpose. Suspending the whole process is harmless, because the checks stop too.
  */
 const MAX_SILENT_CHECKS = 5;
 /** A thread that loads a script gets this many, because its init code may have large files to parse. */
 const MAX_SILENT_CHECKS_WHILE_LOADING = 60;
+/** The thread must also have used this much CPU time for each of those checks. Otherwise it may only be waiting for a core. */
+const MIN_CPU_PER_CHECK_MS = 600;
+/** After this many further checks it counts as hung anyway, because a blocked thread uses no CPU time. */
+const MAX_EXTRA_CHECKS = 55;
 
 /** A thread's pulse memory has two Int32: the counter, and a flag that is 1 while the thread loads a script. */
 export const PULSE_BYTES = 8;
@@ -20,15 +24,25 @@ export const IS_LOADING = 1;
 export interface Watched {
   readonly pulse: SharedArrayBuffer;
   isUp: boolean;
+  /** Resolves to the CPU time that the thread has used. A thread inside a native call answers only afterwards. */
+  cpuMs(): Promise<number>;
   hung(): void;
 }
 
+/** A period in which a thread's counter has kept one value. */
+interface Silence {
+  readonly count: number;
+  checks: number;
+  firstCpuMs: number | null;
+  usedCpuMs: number;
+}
+
 export class Watchdog {
-  readonly #silent = new Map<Watched, { last: number; silentChecks: number }>();
+  readonly #silent = new Map<Watched, Silence>();
   #timer: NodeJS.Timeout | null = null;
 
   watch(thread: Watched): void {
-    this.#silent.set(thread, { last: -1, silentChecks: 0 });
+    this.#silent.set(thread, silenceAt(-1));
     this.#timer ??= setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
   }
 
@@ -41,14 +55,37 @@ export class Watchdog {
   }
 
   #check(): void {
-    for (const [thread, seen] of this.#silent) {
-      const words = new Int32Array(thread.pulse);
-      const count = words[0]!;
-      seen.silentChecks = thread.isUp && count === seen.last ? seen.silentChecks + 1 : 0;
-      seen.last = count;
-      if (seen.silentChecks < (words[IS_LOADING] === 1 ? MAX_SILENT_CHECKS_WHILE_LOADING : MAX_SILENT_CHECKS)) continue;
-      this.unwatch(thread);
-      thread.hung();
+    for (const [thread, silence] of this.#silent) {
+      const count = new Int32Array(thread.pulse)[0]!;
+      if (!thread.isUp || count !== silence.count) {
+        this.#silent.set(thread, silenceAt(count));
+        continue;
+      }
+      silence.checks++;
+      this.#judge(thread, silence);
+      // The request fails if the thread has ended meanwhile.
+      this.#measure(thread, silence).catch(() => {});
     }
   }
+
+  async #measure(thread: Watched, silence: Silence): Promise<void> {
+    const cpuMs = await thread.cpuMs();
+    silence.firstCpuMs ??= cpuMs;
+    silence.usedCpuMs = cpuMs - silence.firstCpuMs;
+    this.#judge(thread, silence);
+  }
+
+  #judge(thread: Watched, silence: Silence): void {
+    const words = new Int32Array(thread.pulse);
+    if (this.#silent.get(thread) !== silence || words[0] !== silence.count) return;
+    const maxChecks = words[IS_LOADING] === 1 ? MAX_SILENT_CHECKS_WHILE_LOADING : MAX_SILENT_CHECKS;
+    const hasComputed = silence.usedCpuMs >= maxChecks * MIN_CPU_PER_CHECK_MS;
+    if (silence.checks < maxChecks + (hasComputed ? 0 : MAX_EXTRA_CHECKS)) return;
+    this.unwatch(thread);
+    thread.hung();
+  }
+}
+
+function silenceAt(count: number): Silence {
+  return { count, checks: 0, firstCpuMs: null, usedCpuMs: 0 };
 }

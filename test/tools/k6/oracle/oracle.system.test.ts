@@ -46,16 +46,11 @@ function compare(name: string) {
 
 const runsForTime = (name: string) => /duration: |stages|--duration/.test(readFileSync(join(SCRIPTS, name), "utf8"));
 
-/** Reading its 2 MB of data beside six other runs can take the 5 s after which a thread counts as hung. */
-const LARGE = "lifecycle/large-setup-and-webhook.js";
-
 describe("a script does what it does under k6", { concurrency: 6 }, () => {
-  for (const name of NAMES) if (!runsForTime(name) && name !== LARGE) compare(name);
+  for (const name of NAMES) if (!runsForTime(name)) compare(name);
 });
 
 // Scripts that start beside a run of one second would starve it, so these run one at a time.
 describe("a script that runs for a time does what it does under k6", () => {
   for (const name of NAMES.filter(runsForTime)) compare(name);
 });
-
-compare(LARGE);
