@@ -152,6 +152,7 @@ suite("leases", { concurrency: 3 }, () => {
     engine.assign({ ...assignment, endAtMs: swarmNow() + 9_000 });
     const { totals, byStep } = withSteps(plan, await harness.done);
     assert.equal(new Set(target.seen).size, target.seen.length);
+    assert.ok(totals.scenarios[0]!.pacing.max < 5_000, `${totals.scenarios[0]!.pacing.max} ms`);
     assert.ok(byStep.steps[0]!.latency.max < 5_000, `${byStep.steps[0]!.latency.max} ms`);
     assert.equal(totals.scenarios[0]!.started, target.seen.length);
   });

@@ -182,7 +182,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const epochMs = clock.monotonicOf(0);
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
       this.#steppedToMs = clock.swarmOf(monotonicMs());
-      // The step would count as latency of the arrivals that are waiting.
+      // The step would count as pacing error of the arrivals that are waiting.
       while (this.#late.size > 0) this.#giveUp(this.#late.shift());
     }
     this.#epochMs = epochMs;
@@ -222,7 +222,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       arena.takeDeferred(scenario, true);
       // An arrival that is on time may wait for this VU as it would after any other late start.
       this.#backlog.onStart(k, LATE_LIMIT_MS);
-      inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
+      // The generator chose this wait, so it counts as pacing error and not as the target's latency.
+      arena.waited(scenario, startMs - clock.monotonicOf(atMs));
+      inFlight.start(k, vu, null, this.#ended, startMs);
     }
     return false;
   }

@@ -199,6 +199,11 @@ export class Arena {
     if (isMadeUp) this.#numbers[at + MADE_UP]!++;
   }
 
+  /** Records the pacing error of an iteration that starts without a scheduled time, because it is made up. */
+  waited(scenario: number, waitMs: number): void {
+    this.#scenarioSketches[scenario]![1].record(waitMs);
+  }
+
   /** Removes an arrival from that backlog which another owner will start or drop. */
   releaseDeferred(scenario: number): void {
     this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]!--;

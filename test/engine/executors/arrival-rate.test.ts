@@ -41,11 +41,13 @@ function setUp(
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [step("/")])));
   const arena = new Arena(shape, allocateArena(shape));
   const ks: number[] = [];
+  const intendedMsOf = new Map<number, number | null>();
   const vus: number[] = [];
   const ends: Ended[] = [];
-  const start = (k: number, vu: number, _intendedMs: number | null, ended: Ended): void => {
+  const start = (k: number, vu: number, intendedMs: number | null, ended: Ended): void => {
     if (ks.length === more.diesAt) throw new Error("the thread ends");
     ks.push(k);
+    intendedMsOf.set(k, intendedMs);
     vus.push(vu);
     ends.push(ended);
     arena.started(0, 0, null);
@@ -81,6 +83,7 @@ function setUp(
     return Object.fromEntries(counts.filter(([, count]) => count !== 0));
   };
   return {
+    intendedMsOf,
     load,
     worker,
     inFlight,
@@ -416,6 +419,12 @@ test("late arrivals are made up during the run, and do not delay those that are 
   const { ks, startsMs, busiest } = stalled(long, [[1_000, 200]]);
   assert.deepEqual([busiest, startsMs.at(-1)], [1_040, 9_999]);
   assert.ok(ks.every((k, i) => k < 1_200 || startsMs[i] === k));
+});
+
+test("the wait of an arrival that is made up counts as pacing error, and not as latency", () => {
+  const { intendedMsOf, arena } = stalled(long, [[1_000, 200]]);
+  assert.deepEqual([intendedMsOf.get(1_174), intendedMsOf.get(1_175)], [null, START + 1_175]);
+  assert.ok(arena.totals().scenarios[0].pacing.max > 4_000);
 });
 
 test("what exceeds two seconds of arrivals is dropped as late", () => {
