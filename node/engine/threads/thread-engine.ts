@@ -316,7 +316,7 @@ export class ThreadEngine {
   #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly assigned: Stripe[] } {
     const { plan, startAtMs, segments } = run.assignment;
     const weights = new Array<number>(this.#threads.count).fill(1);
-    const part = (stripe: Stripe): Stripe => cut(weights, stripe)[index]!;
+    const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
     return {
       segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
       assigned: plan.scenarios.map(({ startTimeMs }) =>
