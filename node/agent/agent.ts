@@ -591,6 +591,7 @@ export class Agent {
       api,
       weight,
       startLeadMs: this.#startLeadMs,
+      startsCold: true,
       level: PROTOCOL_LEVEL,
     };
   }

@@ -26,6 +26,8 @@ export interface SelfDescription {
    * for a standalone agent.
    */
   readonly startLeadMs: number;
+  /** If this is true, the load threads need time to start, and the shell answers `preload` effects. */
+  readonly startsCold?: boolean;
   /** This is the agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
 }
@@ -102,6 +104,8 @@ export type In =
   | { readonly kind: "report"; readonly snapshot: Snapshot }
   /** Answers a `prepare` effect. The refusal is null if this agent is ready, and otherwise says why it is not. */
   | { readonly kind: "prepared"; readonly run: RunId; readonly refusal: string | null }
+  /** Answers a `preload` effect. */
+  | { readonly kind: "preloaded"; readonly run: RunId }
   /** Answers a `runPhase` effect. */
   | { readonly kind: "phaseEnded"; readonly run: RunId; readonly phase: Phase; readonly result: PhaseResult }
   /** A script has called `test.abort()` on this agent, or with `isFinished` a locustfile `runner.quit()`. */
@@ -164,6 +168,8 @@ export type Effect =
    * `prepared`. Until this agent is ready, it gets neither an assignment nor a phase of the run.
    */
   | { readonly kind: "prepare"; readonly run: RunId; readonly plan: Plan }
+  /** The shell starts the load threads, has them load the code of a plan if there is one, and answers with `preloaded`. */
+  | { readonly kind: "preload"; readonly run: RunId; readonly plan: Plan | null }
   /** The shell runs setup or teardown, ends it after `timeoutMs`, and answers with `phaseEnded`. */
   | {
       readonly kind: "runPhase";

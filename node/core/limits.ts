@@ -385,6 +385,13 @@ export const DRAIN_MS = 5000;
  * it exits.
  */
 export const DRAIN_GRACE_MS = 4000;
+/** It stays at most this long if only its engine's last report is missing. With `LEAVE_TIMEOUT_MS` that fits the 30 s. */
+export const LATE_DRAIN_MS = 15_000;
+/**
+ * A run that is due to close waits this much longer for the last report of an agent that is alive. With less, a slow agent
+ * counts as lost. The command line waits for 60 s.
+ */
+export const LATE_REPORT_MS = 30_000;
 
 /**
  * A gather returns what it has after this long. That allows two full retries for missing members and a response within
@@ -455,6 +462,20 @@ export const CONFIRM_TIMEOUT_MS = 2200;
  * a new view.
  */
 export const CONFIRM_AGAIN_MS = 250;
+/**
+ * A new plan of flows waits at most this long for the members to start their load threads. With less, a busy machine loses
+ * the run's first seconds. With more, the command line would give up on the agent first.
+ */
+export const MAX_WARM_UP_WAIT_MS = 20_000;
+/** The members are asked at this interval meanwhile, or at an eighth of the wait so far. Each time costs a gather. */
+export const WARM_UP_POLL_MS = 100;
+/**
+ * A newcomer that is not ready for the swarm's runs puts off its request to join for at most this long. With less, a slow
+ * one would get a share that it cannot send. With more, one that never gets ready would stay unseen for longer.
+ */
+export const MAX_JOIN_WAIT_MS = 30_000;
+/** This applies instead while at most one member stays. It must be well below the pods' `minReadySeconds`. */
+export const MAX_URGENT_JOIN_WAIT_MS = 5000;
 /** Intervals of a time series that are older than this are gathered again only if they change. */
 export const SETTLED_MS = 5000;
 

@@ -12,6 +12,7 @@ import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { QuorumGate } from "./control/quorum-gate.ts";
+import { THREADS_QUERY, WarmUp } from "./control/warm-up.ts";
 import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
@@ -61,6 +62,7 @@ export class SwarmMachine {
   readonly #assignments: Assignments;
   readonly #phases: Phases;
   readonly #weightController: WeightController;
+  readonly #warmUp: WarmUp;
   #nowMs: number;
   #wakeAtMs = NEVER;
   /** Work on runs, results or leaving is next due at this swarm time. Membership and gossip have their own timers. */
@@ -70,7 +72,7 @@ export class SwarmMachine {
   #roundTripMs = 0;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables) {
-    const { startLeadMs, level = 0, ...description } = self;
+    const { startLeadMs, startsCold = false, level = 0, ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
     const incarnation = firstIncarnation(level);
@@ -78,7 +80,8 @@ export class SwarmMachine {
     this.#membership = new Membership(record, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
-    const isReady = (run: RunId): boolean => this.#phases.answer(run, this.#nowMs);
+    const isReady = (run: RunId): boolean =>
+      run === THREADS_QUERY ? this.#warmUp.areThreadsStarting() : this.#phases.answer(run, this.#nowMs);
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, () => this.#roundTripMs, isReady);
     this.runs = new Runs((run) => {
       this.#results.forget(run);
@@ -86,12 +89,21 @@ export class SwarmMachine {
       this.#abortMonitor.forget(run);
       this.#weightController.forget(run);
       this.#phases.forget(run);
+      this.#warmUp.forget(run);
       this.#assignments.decisions.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
     this.#publisher = new Publisher(self.id, startLeadMs, this.runs, this.#membership);
-    this.#quorumGate = new QuorumGate(self.id, this.#membership, this.#results);
+    this.#quorumGate = new QuorumGate(self.id, this.#membership, this.#results, startsCold);
+    const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
+    this.#warmUp = new WarmUp({
+      out: this.#out,
+      runs: this.runs,
+      membership: this.#membership,
+      startsCold,
+      isPrepared,
+    });
     this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
@@ -218,6 +230,9 @@ export class SwarmMachine {
       case "observed":
         this.#phases.handle(input, this.#nowMs);
         return input.kind === "log" ? "routine" : "needsWork";
+      case "preloaded":
+        this.#warmUp.preloaded(input.run);
+        return "routine";
       case "leave":
         this.#leaving.begin(this.#nowMs);
         return "needsWork";
@@ -254,9 +269,9 @@ export class SwarmMachine {
     }
   }
 
-  #publish(input: Extract<In, { kind: "publish" }>): void {
+  #publish(input: Extract<In, { kind: "publish" }>, waitedMs = 0): void {
     const stays = !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs));
-    const published = this.#publisher.publish(input, this.#nowMs, stays);
+    const published = this.#publisher.publish(input, this.#nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) {
       this.#phases.published(published.run.spec.id, input.leadMs ?? 0);
       this.#assignments.announce([published.run]);
@@ -370,7 +385,8 @@ export class SwarmMachine {
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();
-    if (!this.#membership.hasRequestedJoin && this.#time.isSynchronised(localMs)) {
+    const wantsToJoin = !this.#membership.hasRequestedJoin && this.#time.isSynchronised(localMs);
+    if (wantsToJoin && this.#warmUp.mayJoin(this.#nowMs, localMs)) {
       this.#followTime(true, localMs);
       this.#weightController.beforeJoinRequest(this.#nowMs);
       this.#membership.requestJoin();
@@ -409,8 +425,8 @@ export class SwarmMachine {
   }
 
   #doWhatIsDue(localMs: number): void {
-    for (const { input, isAccepted } of this.#quorumGate.turn(this.#nowMs, localMs)) {
-      if (isAccepted) this.#publish(input);
+    for (const { input, isAccepted, waitedMs } of this.#quorumGate.turn(this.#nowMs, localMs)) {
+      if (isAccepted) this.#publish(input, waitedMs);
       else this.#out.reply(input.token, { kind: "noQuorum" });
     }
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));

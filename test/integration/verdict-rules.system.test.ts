@@ -18,9 +18,7 @@ const COLUMNS = {
   plan({ write, target, does, seconds }) {
     const flow = does === "idle" ? [{ think: "10ms" }] : [{ get: "/" }];
     const load = { executor: "constant-arrival-rate", rate: does === "busy" ? 500_000 : 30, maxVUs: 1_000_000 };
-    // A final report that comes 2 s after the graceful stop is given up, and this thread gets only a part of a core.
-    const gracefulStop = does === "busy" ? "15s" : "1s";
-    const scenarios = { s: { ...load, duration: `${seconds}s`, gracefulStop, flow } };
+    const scenarios = { s: { ...load, duration: `${seconds}s`, gracefulStop: "1s", flow } };
     return ["run", write("plan.json", JSON.stringify({ name: "p", target, scenarios }))];
   },
   k6({ write, target, does, seconds }) {

@@ -7,11 +7,11 @@ import type { Series } from "../../metrics/series/series.ts";
 import type { Logger } from "../log.ts";
 import type { Preparations } from "./preparations.ts";
 
-export type RunEffect = Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" }>;
+export type RunEffect = Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>;
 
 export interface RunWorkOptions {
   readonly preparations: Preparations;
-  readonly engine: Pick<LoadEngine, "runPhase">;
+  readonly engine: Pick<LoadEngine, "prepare" | "preloadFlows" | "runPhase">;
   readonly log: Logger;
   nowMs(): number;
   record(run: string): RunRecord | undefined;
@@ -34,6 +34,8 @@ export class RunWork {
     const { preparations, record, released } = this.#options;
     const { run } = effect;
     switch (effect.kind) {
+      case "preload":
+        return void this.#preload(effect);
       case "prepare":
         return preparations.begin(run, { plan: effect.plan, planHash: record(run)?.spec.planHash ?? "" });
       case "runPhase":
@@ -44,6 +46,13 @@ export class RunWork {
         preparations.release(run);
         return released(run);
     }
+  }
+
+  async #preload({ run, plan }: Extract<RunEffect, { kind: "preload" }>): Promise<void> {
+    const { engine, input } = this.#options;
+    // The engine reports a thread that cannot start, and waiting for that thread would not help.
+    await (plan === null ? engine.prepare() : engine.preloadFlows(plan)).catch(() => {});
+    input({ kind: "preloaded", run });
   }
 
   async #runPhase({ run, plan, phase, setupData }: Extract<RunEffect, { kind: "runPhase" }>): Promise<void> {

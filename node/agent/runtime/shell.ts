@@ -24,7 +24,7 @@ export interface ShellOptions {
   /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
-  runEffect(effect: Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
+  runEffect(effect: Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
   /** Reports that an assertion of the core has failed. The shell stops right afterwards. */
   broken(error: BrokenInvariant): void;
 }
@@ -211,6 +211,7 @@ export class Shell implements NetworkEvents {
         return this.#options.lease(effect.untilMs, effect.shareKeptSinceMs);
       case "assign":
         return this.#options.assign(effect.assignment);
+      case "preload":
       case "prepare":
       case "runPhase":
       case "cancelPhase":

@@ -1,7 +1,14 @@
 // Leaves the swarm gracefully. The share moves to other members first, then iterations finish and results are handed
 // over. After that the agent may exit.
 
-import { DRAIN_MS, LEAVE_ADOPTION_MS, LEAVE_JOINING_MS, LEAVE_POLL_MS, LEAVE_TIMEOUT_MS } from "../limits.ts";
+import {
+  DRAIN_MS,
+  LATE_DRAIN_MS,
+  LEAVE_ADOPTION_MS,
+  LEAVE_JOINING_MS,
+  LEAVE_POLL_MS,
+  LEAVE_TIMEOUT_MS,
+} from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RunRecord } from "../records.ts";
 import type { Results } from "../results/results.ts";
@@ -63,7 +70,7 @@ export class GracefulLeave {
     if (this.#begunMs === NEVER || this.#isDone) return NEVER;
     if (this.#atMs === NEVER) return Math.min(nowMs + LEAVE_POLL_MS, this.#begunMs + LEAVE_TIMEOUT_MS);
     if (nowMs >= this.#atMs && this.#awaitsAdoption(nowMs)) return nowMs + LEAVE_POLL_MS;
-    return nowMs < this.#atMs ? this.#atMs : this.#atMs + DRAIN_MS;
+    return [this.#atMs, this.#atMs + DRAIN_MS].find((atMs) => nowMs < atMs) ?? this.#atMs + LATE_DRAIN_MS;
   }
 
   /**
@@ -102,9 +109,15 @@ export class GracefulLeave {
   /** Returns whether this agent's share has moved and its iterations have finished or used up their drain time. */
   #mayExit(nowMs: number, isHandedOver: () => boolean): boolean {
     if (nowMs < this.#atMs) return false;
-    if (nowMs >= this.#atMs + DRAIN_MS) return true;
-    if (!isHandedOver()) return false;
+    if (nowMs >= this.#atMs + LATE_DRAIN_MS) return true;
     const { id, fromMs } = this.#membership.own();
+    // The engine has interrupted its iterations by now, but on a busy machine its last report comes late.
+    if (nowMs >= this.#atMs + DRAIN_MS)
+      return this.#runs
+        .all()
+        .filter((run) => this.#runs.isOurs(run) && this.#results.hasReported(run.spec.id, id))
+        .every((run) => this.#results.isDone(run.spec.id, id));
+    if (!isHandedOver()) return false;
     // This agent took part even in a run that was stopped before its first report. A stop from just before the start may
     // have arrived after the first arrivals.
     const mayHaveSent = (run: RunRecord): boolean =>

@@ -34,18 +34,20 @@ export class Publisher {
    * Publishes a plan. Returns the new run, the matching run that already exists, or the reason for refusal.
    *
    * `stays` is false if this agent is about to follow another lineage. The other members are then about to follow it
-   * too, and no member would be left to carry a run started here.
+   * too, and no member would be left to carry a run started here. The request has waited `waitedMs` for load threads.
    */
-  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Published {
-    const published = this.draft(input, nowMs, stays);
+  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
+    const published = this.draft(input, nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) this.#runs.merge(published.run, nowMs);
     return published;
   }
 
   /** Returns what `publish` would return, but stores no run. */
-  draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Published {
+  draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const { plan, document, planHash, keyHash, permit, level } = input;
-    const startAtMs = nowMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
+    // A short wait is part of the lead, so it delays nothing. A long one shows a busy swarm, which needs the whole lead.
+    const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
+    const startAtMs = askedAtMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs, input.joins);
     const known = this.#runs.get(id);
     if (known !== undefined) return { kind: "published", run: known, created: false };

@@ -1,55 +1,82 @@
 // Holds back a new run until a quorum has responded to a query. An agent notices the loss of most members only after
 // about two seconds. A run that it accepted in that time would send nothing, and would keep the agent in its lineage.
+//
+// For a plan of flows the same query starts the members' load threads, and the run is also held until those are warm.
 
 import type { In } from "../events.ts";
-import { CONFIRM_AGAIN_MS, CONFIRM_TIMEOUT_MS } from "../limits.ts";
+import { CONFIRM_AGAIN_MS, CONFIRM_TIMEOUT_MS, MAX_WARM_UP_WAIT_MS, WARM_UP_POLL_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { MemberId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
+import { needsPreparation } from "../runs/phase-record.ts";
+import { EMPTY_BITSET, isWithin, listed } from "../view/bitset.ts";
+import { THREADS_QUERY } from "./warm-up.ts";
 
 type Publish = Extract<In, { kind: "publish" }>;
+
+export interface Decided {
+  readonly input: Publish;
+  readonly isAccepted: boolean;
+  /** The request has waited this long for load threads, after a quorum had responded. */
+  readonly waitedMs: number;
+}
 
 /** The times of a request are local, because swarm time jumps if the agent follows another lineage meanwhile. */
 interface Request {
   readonly input: Publish;
-  readonly draft: RunRecord;
+  readonly queried: RunRecord;
   readonly deadlineMs: number;
   queryAtMs: number;
   gather: Gather | null;
+  confirmedAtMs: number | null;
+  /** These members were still starting their load threads when they last responded. */
+  readonly cold: Set<MemberId>;
 }
 
 export class QuorumGate {
   readonly #self: MemberId;
   readonly #membership: Membership;
   readonly #results: Results;
+  readonly #startsCold: boolean;
   readonly #requests = new Set<Request>();
 
-  constructor(self: MemberId, membership: Membership, results: Results) {
+  constructor(self: MemberId, membership: Membership, results: Results, startsCold: boolean) {
     this.#self = self;
     this.#membership = membership;
     this.#results = results;
+    this.#startsCold = startsCold;
   }
 
   /** Holds a request until `turn` decides it. `draft` is the run that the request would create now. */
   hold(input: Publish, draft: RunRecord, localMs: number): void {
-    this.#requests.add({ input, draft, deadlineMs: localMs + CONFIRM_TIMEOUT_MS, queryAtMs: localMs, gather: null });
+    const warmsUp = this.#startsCold && !needsPreparation(draft.spec);
+    this.#requests.add({
+      input,
+      queried: warmsUp ? { ...draft, spec: { ...draft.spec, id: THREADS_QUERY } } : draft,
+      deadlineMs: localMs + CONFIRM_TIMEOUT_MS,
+      queryAtMs: localMs,
+      gather: null,
+      confirmedAtMs: null,
+      cold: new Set(),
+    });
   }
 
   /** Sends the queries that are due, and returns the requests that have been decided. */
-  turn(nowMs: number, localMs: number): { readonly input: Publish; readonly isAccepted: boolean }[] {
+  turn(nowMs: number, localMs: number): Decided[] {
     return [...this.#requests].flatMap((request) => {
       const isAccepted = this.#decide(request, nowMs, localMs);
       if (isAccepted === null) return [];
       this.#requests.delete(request);
-      return [{ input: request.input, isAccepted }];
+      return [{ input: request.input, isAccepted, waitedMs: localMs - (request.confirmedAtMs ?? localMs) }];
     });
   }
 
   /** Returns the local time at which the next turn is due. */
   nextLocalMs(): number {
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const { queryAtMs, deadlineMs } of this.#requests) nextMs = Math.min(nextMs, queryAtMs, deadlineMs);
+    for (const { queryAtMs, deadlineMs, confirmedAtMs } of this.#requests)
+      nextMs = Math.min(nextMs, queryAtMs, confirmedAtMs === null ? deadlineMs : confirmedAtMs + MAX_WARM_UP_WAIT_MS);
     return nextMs;
   }
 
@@ -59,16 +86,50 @@ export class QuorumGate {
     const isAlone = agreement.isMember() && agreement.view.size === 1;
     // An agent that was never admitted gives the run no start time, so the run starts in whichever lineage it ends up.
     if (isAlone || !agreement.chain.remembers(this.#self)) return true;
+    if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
-    if (this.#isConfirmed(request)) return true;
-    // A large swarm on a slow network may need longer to respond. A lease from before a loss has ended by now.
-    if (localMs >= request.deadlineMs) return agreement.hasLease(nowMs);
-    if (localMs < request.queryAtMs) return null;
+    if (!this.#isConfirmed(request)) {
+      // A large swarm on a slow network may need longer to respond. A lease from before a loss has ended by now.
+      if (localMs >= request.deadlineMs && !agreement.hasLease(nowMs)) return false;
+      if (localMs < request.deadlineMs) {
+        if (localMs >= request.queryAtMs) this.#query(request, CONFIRM_AGAIN_MS, nowMs, localMs);
+        if (!this.#isConfirmed(request)) return null;
+      }
+    }
+    if (request.queried.spec.id !== THREADS_QUERY) return true;
+    request.confirmedAtMs = localMs;
+    request.queryAtMs = localMs + WARM_UP_POLL_MS;
+    return this.#decideWhenWarm(request, localMs, nowMs, localMs);
+  }
+
+  /** Heartbeats may be late while threads start, so the quorum is checked again only when the wait is over. */
+  #decideWhenWarm(request: Request, sinceMs: number, nowMs: number, localMs: number): boolean | null {
+    const { agreement } = this.#membership;
+    const { cold, gather } = request;
+    this.#noteCold(request);
+    for (const id of cold) if (agreement.view.positionOf(id) < 0 || agreement.isExcluded(id)) cold.delete(id);
+    const waitedMs = localMs - sinceMs;
+    const haveAllResponded = gather === null || isWithin(gather.wanted, gather.pendingQuery.collected.heard);
+    const isWarm = cold.size === 0 && (haveAllResponded || waitedMs >= WARM_UP_POLL_MS);
+    if (waitedMs >= MAX_WARM_UP_WAIT_MS) return agreement.hasQuorum(nowMs);
+    if (isWarm && agreement.hasQuorum(nowMs)) return true;
+    if (isWarm && waitedMs >= CONFIRM_TIMEOUT_MS) return false;
+    if (localMs >= request.queryAtMs) this.#query(request, Math.max(WARM_UP_POLL_MS, waitedMs / 8), nowMs, localMs);
+    return null;
+  }
+
+  #noteCold({ gather, cold }: Request): void {
+    if (gather === null) return;
+    const { view, collected } = gather.pendingQuery;
+    for (const position of listed(collected.heard)) cold.delete(view.ids[position]!);
+    for (const position of listed(collected.ready ?? EMPTY_BITSET)) cold.add(view.ids[position]!);
+  }
+
+  #query(request: Request, againMs: number, nowMs: number, localMs: number): void {
     // In idle mode the lease says nothing, because heartbeats are rare.
-    agreement.markActive(nowMs);
-    request.gather = this.#results.gather(request.draft, false, nowMs);
-    request.queryAtMs = localMs + CONFIRM_AGAIN_MS;
-    return this.#isConfirmed(request) ? true : null;
+    this.#membership.agreement.markActive(nowMs);
+    request.gather = this.#results.gather(request.queried, false, nowMs);
+    request.queryAtMs = localMs + againMs;
   }
 
   #isConfirmed({ gather }: Request): boolean {

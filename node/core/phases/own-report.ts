@@ -76,7 +76,7 @@ export class OwnReport {
     ]);
   }
 
-  /** Sets or withdraws the reason why this agent is not ready. */
+  /** Sets or withdraws the reason why this agent is not ready. Reports leave it out once the agent has sent load. */
   setUnready(reason: string | null): void {
     this.#unready = reason?.slice(0, MAX_REASON_LENGTH) ?? null;
   }
@@ -114,7 +114,8 @@ export class OwnReport {
     });
     this.#changed.clear();
     const series = this.#series.length === 0 ? (totals.series ?? []) : mergeSeries(totals.series ?? [], this.#series);
-    const unready = this.#unready === null ? [] : [{ member: this.#self, reason: this.#unready }];
+    const hasSent = totals.scenarios.some(({ started }) => started > 0);
+    const unready = this.#unready === null || hasSent ? [] : [{ member: this.#self, reason: this.#unready }];
     const refusals = mergeRefusals(totals.refusals ?? [], this.#refusedHosts(series));
     const all = { ...totals, ...nonEmpty({ series }), ...nonEmpty({ unready }), ...nonEmpty({ refusals }) };
     return { run: spec.id, member: this.#self, sequence: ++this.#sequence, atMs, done, totals: all, points };

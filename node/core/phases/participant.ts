@@ -13,7 +13,8 @@ import type { OwnReport } from "./own-report.ts";
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 const PHASES = ["setup", "teardown"] as const;
 
-const STILL_PREPARING = "it had not received the run's files yet";
+const STILL_PREPARING = "it was still fetching the run's files or starting its load threads";
+const READY_LATE = "it became ready after the start, and has not sent any load";
 
 export class Participant {
   readonly planHash: string;
@@ -44,12 +45,16 @@ export class Participant {
     return this.#running !== null;
   }
 
+  get isPrepared(): boolean {
+    return this.#readyAtMs !== LONG_AGO;
+  }
+
   /** Records the outcome of the preparation. Returns whether a report is due. */
   prepared({ control }: RunRecord, refusal: string | null, nowMs: number): boolean {
     this.isReady = refusal === null;
     this.#readyAtMs = nowMs;
-    // The reason stays in the reports if the run has had to go without this agent.
-    if (refusal !== null || control.startAtMs === null) this.#report.setUnready(refusal);
+    const wasMissed = this.#hasGivenReason && control.startAtMs !== null;
+    this.#report.setUnready(refusal ?? (wasMissed ? READY_LATE : null));
     this.#hasGivenReason ||= refusal !== null;
     return refusal !== null || !this.#report.isEmpty;
   }

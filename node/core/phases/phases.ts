@@ -6,7 +6,7 @@ import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { In } from "../events.ts";
 import type { Bitset, Frame } from "../frame.ts";
-import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, WINDOW_MS } from "../limits.ts";
+import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
@@ -137,6 +137,11 @@ export class Phases {
     return run !== undefined && (this.#tracked.get(id)?.participant?.answer(run, nowMs) ?? false);
   }
 
+  /** Returns true once this agent is ready for a run or has refused it. */
+  isPrepared(run: RunId): boolean {
+    return this.#tracked.get(run)?.participant?.isPrepared ?? false;
+  }
+
   /** Returns this agent's share of a run, or null while it is not ready. */
   segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
     const { self, membership } = this.#deps;
@@ -197,7 +202,8 @@ export class Phases {
       heard: idsOf(collected.heard, true),
       ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
-      isDrained: summary.phase === "teardown",
+      // A late report is awaited for longer than the teardown can wait.
+      isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
     };
     const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);

@@ -213,7 +213,9 @@ export class Results {
     const { atMs } = collected;
     const totals = { ...collected.totals, ...nonEmpty({ recent: all.recent }) };
     if (reported.size > 0) this.#gathered.set(run.spec.id, { sizeBytes: listBytes(totals.series ?? []), atMs: nowMs });
-    const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs };
+    // With a quorum, a view removes a member that has died, so one that did not respond is only slow.
+    const living = this.hasQuorum(gather) ? new Set(view.ids) : idsOf(collected.heard).add(this.#self);
+    const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs, living };
     const single = this.#reports.of(run.spec.id).filter(({ member }) => !reported.has(member));
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
   }

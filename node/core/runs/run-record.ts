@@ -17,7 +17,7 @@ import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
-/** A run has ended this long after its graceful stop, even if some agents have not reported that they are done. */
+/** The agents' last reports are due this long after the graceful stop. Only a living agent's is awaited for longer. */
 const CLOSING_GRACE_MS = 2000;
 
 /**
@@ -117,7 +117,7 @@ export function isEnding(run: RunRecord, nowMs: number): boolean {
   return run.spec.plan.scenarios.some(({ gracefulStopMs }) => sinceEndMs < gracefulStopMs);
 }
 
-/** Returns the time by which every agent's final report has arrived, if it arrives at all. */
+/** Returns the time by which every agent's final report is due. */
 export function closedAtMs(run: RunRecord): number {
   const end = endAtMs(run);
   const elapsedMs = end - (run.control.startAtMs ?? end);

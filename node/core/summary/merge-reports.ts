@@ -35,6 +35,8 @@ export interface AddedUp {
   readonly done: ReadonlySet<MemberId>;
   /** The swarm time of the newest report in the sums. */
   readonly atMs: number;
+  /** These members are known to be alive, so their last reports are worth waiting for. */
+  readonly living?: ReadonlySet<MemberId>;
 }
 
 export const NOTHING_ADDED_UP: AddedUp = {

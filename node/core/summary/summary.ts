@@ -25,7 +25,7 @@ import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
-import { DRAIN_MS } from "../limits.ts";
+import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { closedAtMs, endAtMs } from "../runs/run-record.ts";
@@ -99,12 +99,10 @@ export function summarise(
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest, record.control.stopReason);
   const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
-  const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
-  // The members of a lineage that this agent has left have no records, so only their reports show that they still work.
-  const isAwaited = [...rest.reported, ...fresh].some((id) => !done.has(id) && members.get(id) === undefined);
-  const clock = clockOf(run, members, merged, done, isAwaited, reportedAtMs, nowMs);
+  const { isAwaited, isClosed } = waitOf(run, members, snapshots, rest, done, nowMs);
+  const clock = clockOf(run, members, merged, done, { isAwaited, isClosed }, reportedAtMs, nowMs);
   const seconds = clock.elapsedMs / 1000;
-  const agents = agentsOf(members, reported, done, clock, nowMs >= closedAtMs(run), nowMs);
+  const agents = agentsOf(members, reported, done, clock, isClosed, nowMs);
   const reportedFraction = isFinal(clock) ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
   const thresholds = plan.thresholds.map((threshold) =>
     evaluateThreshold(threshold, { merged, seconds, reportedFraction }),
@@ -185,6 +183,34 @@ function doneOf(
   return new Set([...rest.done, ...silent, ...snapshots.filter(({ done }) => done).map(({ member }) => member)]);
 }
 
+interface Wait {
+  /** An agent has yet to finish, although the members' records may not show that. */
+  readonly isAwaited: boolean;
+  /** No report is awaited any longer. */
+  readonly isClosed: boolean;
+}
+
+function waitOf(
+  run: RunRecord,
+  members: Members,
+  snapshots: readonly Snapshot[],
+  rest: AddedUp,
+  done: ReadonlySet<MemberId>,
+  nowMs: number,
+): Wait {
+  const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
+  // The members of a lineage that this agent has left have no records, so only their reports show that they still work.
+  const isStranger = [...rest.reported, ...fresh].some((id) => !done.has(id) && members.get(id) === undefined);
+  const isLiving = (id: MemberId): boolean => {
+    const member = members.get(id);
+    if (member?.state === "left") return fresh.includes(id) && nowMs < member.untilMs + LATE_DRAIN_MS;
+    return rest.living?.has(id) === true;
+  };
+  const reported = [...rest.reported, ...snapshots.map(({ member }) => member)];
+  const isWorking = reported.some((id) => !done.has(id) && isLiving(id));
+  return { isAwaited: isStranger || isWorking, isClosed: nowMs >= closedAtMs(run) + (isWorking ? LATE_REPORT_MS : 0) };
+}
+
 function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdict"] {
   if (thresholds.length === 0) return "none";
   return thresholds.every(({ ok, level }) => ok || level === "warn") ? "pass" : "fail";
@@ -257,15 +283,14 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
 
 /**
  * Computes a run's state and times. `reportedAtMs` is the time of the newest report. A run that finished early ends at
- * that time, so every agent gives the same end whenever it is queried. `isAwaited` is true if an agent that is not
- * in `members` has yet to finish.
+ * that time, so every agent gives the same end whenever it is queried.
  */
 function clockOf(
   run: RunRecord,
   members: Members,
   merged: Merged,
   done: ReadonlySet<MemberId>,
-  isAwaited: boolean,
+  { isAwaited, isClosed }: Wait,
   reportedAtMs: number,
   nowMs: number,
 ): Clock {
@@ -276,7 +301,7 @@ function clockOf(
   const state = stateOf(
     run,
     taking.some((member) => member.state === "alive"),
-    isWaiting,
+    isWaiting && !isClosed,
     nowMs,
   );
   const isAllReported = state === "finished" && !isWaiting && reportedAtMs > 0;
@@ -310,7 +335,7 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
     return nowMs < end ? "scheduled" : ended;
   const mayBeOver = isTaken && nowMs >= control.startAtMs + minDurationMs(spec.plan);
   if (nowMs < end) return mayBeOver && !isWaiting ? "finished" : "running";
-  return isWaiting && nowMs < closedAtMs(run) ? "running" : ended;
+  return isWaiting ? "running" : ended;
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { DRAIN_GRACE_MS, DRAIN_MS, LEAVE_TIMEOUT_MS } from "../../../node/core/limits.ts";
+import { DRAIN_GRACE_MS, LATE_DRAIN_MS, LEAVE_TIMEOUT_MS } from "../../../node/core/limits.ts";
 import { plan, snapshot } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
@@ -90,11 +90,11 @@ describe("a leaving agent", () => {
     assert.ok(effects.some((one) => one.kind === "send" && one.frame.goodbye === true));
   });
 
-  it("waits for its iterations no longer than the drain timeout", () => {
+  it("waits for a late last report of its engine, but not forever", () => {
     const { swarm } = busy("abcd");
     swarm.input("d", { kind: "leave" });
     const tookMs = timeToExitMs(swarm, "d", 20_000);
-    assert.ok(tookMs > DRAIN_MS && tookMs < DRAIN_MS + 4000, String(tookMs));
+    assert.ok(tookMs > LATE_DRAIN_MS && tookMs < LATE_DRAIN_MS + 4000, String(tookMs));
   });
 
   it("waits for the iterations of a run that ends during the leave", () => {
@@ -138,7 +138,7 @@ describe("a leaving agent", () => {
     const { incarnation } = swarm.of("d").machine.members.get("d")!;
     swarm.input("d", { kind: "leave" });
     assert.equal(swarm.of("d").machine.members.get("d")!.incarnation, incarnation);
-    swarm.pass(15_000);
+    swarm.pass(LATE_DRAIN_MS + 10_000);
     assert.equal(swarm.of("d").effects.filter(({ kind }) => kind === "left").length, 1);
   });
 

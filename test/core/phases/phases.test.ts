@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
+import { LATE_REPORT_MS, NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
 import { exitCode } from "../../../node/summary/exit-code.ts";
 import { NOW, plan } from "../support.ts";
@@ -34,6 +34,20 @@ describe("a run with phases", () => {
     assert.deepEqual([statesOf(solo).at(-1), solo.of("release").length], ["finished", 1]);
     assert.ok(solo.nowMs < NOW + 56);
     assert.ok(!JSON.stringify(summary).includes("token"), "the summary shows the result of setup");
+  });
+
+  it("waits for the late last report of a living agent, but not forever", () => {
+    const [slow, stuck] = [new Solo(plan(2, 1)), new Solo(plan(2, 1))];
+    const outcomeOf = (solo) => [solo.summary().state, solo.summary().agents.lost];
+    for (const solo of [slow, stuck]) {
+      solo.wait(500);
+      solo.report({ done: false, started: 1 });
+      solo.wait(LATE_REPORT_MS);
+      assert.deepEqual(outcomeOf(solo), ["running", 0]);
+    }
+    slow.report();
+    stuck.wait(10_000);
+    assert.deepEqual([...outcomeOf(slow), ...outcomeOf(stuck)], ["finished", 0, "finished", 1]);
   });
 
   it("leaves a plan that needs no preparation alone", () => {

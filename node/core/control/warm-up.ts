@@ -1,0 +1,82 @@
+// Keeps load away from this agent until it can send it. Load threads start only when a run needs them, which takes a
+// fraction of a second on an idle machine and many seconds on a busy one.
+//
+// Before a plan of flows is published, the members start their threads (quorum-gate.ts). A newcomer asks to join only when
+// it is ready for the swarm's runs, so the members keep their shares until then.
+
+import { MAX_JOIN_WAIT_MS, MAX_URGENT_JOIN_WAIT_MS } from "../limits.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Outbox } from "../outbox.ts";
+import type { RunId, RunRecord } from "../records.ts";
+import { needsPreparation } from "../runs/phase-record.ts";
+import type { Runs } from "../runs/runs.ts";
+
+/**
+ * A query for this id, which no run can have, asks members to start their load threads. The response's `ready` set has
+ * those that are still starting them. An agent that does not know this query forwards it, and is not waited for.
+ */
+export const THREADS_QUERY: RunId = "threads";
+
+export interface Deps {
+  readonly out: Outbox;
+  readonly runs: Runs;
+  readonly membership: Membership;
+  /** If this is false, the engine can send a plan of flows at once. */
+  readonly startsCold: boolean;
+  /** Returns true if this agent is ready for a run that must be prepared, or has refused it. */
+  isPrepared(run: RunId): boolean;
+}
+
+export class WarmUp {
+  readonly #deps: Deps;
+  /** Maps each run whose code the threads were asked to load to whether they have done so. */
+  readonly #isLoaded = new Map<RunId, boolean>();
+  /** The local time since which this agent could have asked to join. */
+  #waitsSinceMs: number | null = null;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Starts the load threads if necessary, and returns true until they are warm. */
+  areThreadsStarting(): boolean {
+    return !this.#load(THREADS_QUERY, null);
+  }
+
+  preloaded(run: RunId): void {
+    if (this.#isLoaded.has(run)) this.#isLoaded.set(run, true);
+  }
+
+  forget(run: RunId): void {
+    this.#isLoaded.delete(run);
+  }
+
+  /** Returns false while this agent should put off its request to join. A member never waits, as a quorum may need it. */
+  mayJoin(nowMs: number, localMs: number): boolean {
+    const { membership, runs } = this.#deps;
+    const cold = membership.isNewcomer() ? runs.active(nowMs).filter((run) => !this.#isWarmFor(run)) : [];
+    this.#waitsSinceMs ??= localMs;
+    if (cold.length > 0 && localMs < this.#waitsSinceMs + this.#maxWaitMs()) return false;
+    this.#waitsSinceMs = null;
+    return true;
+  }
+
+  /** The last member takes its runs with it when it leaves, unless a newcomer has asked to join by then. */
+  #maxWaitMs(): number {
+    const { agreement, members } = this.#deps.membership;
+    const staying = agreement.view.ids.filter((id) => members.get(id)?.state === "alive");
+    return staying.length > 1 ? MAX_JOIN_WAIT_MS : MAX_URGENT_JOIN_WAIT_MS;
+  }
+
+  /** A prepared run without a start is no reason to wait, because its director waits for the members. */
+  #isWarmFor({ spec, control }: RunRecord): boolean {
+    if (needsPreparation(spec)) return control.startAtMs === null || this.#deps.isPrepared(spec.id);
+    return this.#load(spec.id, spec.plan);
+  }
+
+  #load(run: RunId, plan: RunRecord["spec"]["plan"] | null): boolean {
+    if (!this.#deps.startsCold) return true;
+    if (!this.#isLoaded.has(run)) this.#deps.out.push({ kind: "preload", run, plan });
+    return this.#isLoaded.getOrInsert(run, false);
+  }
+}
