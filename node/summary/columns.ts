@@ -3,6 +3,9 @@
 /** No line of the full text summary is wider than this. */
 export const MAX_COLUMNS = 100;
 
+/** A name within a sentence is clipped to no less than this, or it could not be recognised. */
+export const MIN_WORD_COLUMNS = 25;
+
 /** These are the emoji and the wide characters of East Asian scripts (Unicode Standard Annex 11). */
 const WIDE =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2329\u232a\u2630-\u2637\u268a-\u268f\u2e80-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe10-\ufe19\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{16fe0}-\u{1b2ff}\u{1d300}-\u{1d376}\u{1f000}-\u{1faff}\u{20000}-\u{3fffd}]/u;
@@ -33,6 +36,21 @@ export function clipped(text: string, columns: number): string {
   const half = Math.floor((columns - 1) / 2);
   const end = leading(units.toReversed(), half).reverse();
   return `${leading(units, half).join("")}…${end.join("")}`;
+}
+
+/**
+ * Shortens a sentence to `columns` so that it still reads as one. Its long words, such as URLs, are clipped first, and
+ * only then are its last words left out.
+ */
+export function shortened(sentence: string, columns: number): string {
+  const all = sentence.split(" ", columns + 2).map((word) => clipped(word, 2 * columns));
+  for (let width = columns; width >= MIN_WORD_COLUMNS; width--) {
+    const text = all.map((word) => clipped(word, width)).join(" ");
+    if (widthOf(text) <= columns) return text;
+  }
+  const kept = all.map((word) => clipped(word, MIN_WORD_COLUMNS));
+  while (kept.length > 1 && widthOf(`${kept.join(" ")} …`) > columns) kept.pop();
+  return `${kept.join(" ")} …`;
 }
 
 function leading(units: readonly string[], columns: number): string[] {

@@ -1,5 +1,8 @@
 // Formats numbers for people to read, in k6's notation.
 
+/** With this many decimals a percentage still shows one failure in a trillion requests. */
+const MAX_DECIMALS = 11;
+
 /** Formats milliseconds as `117.42ms`, `1.5s`, `2m3s` or `345.12µs`. */
 export function duration(ms: number): string {
   if (ms === 0) return "0s";
@@ -22,14 +25,13 @@ export function bytes(sizeBytes: number): string {
   return `${trim(value)} TB`;
 }
 
-/** Formats a fraction as `12.34%`. The value is rounded down, so that 99.999 % is not shown as 100 %. */
+/**
+ * Formats a fraction as `12.34%`, and is the only function that does. As in k6 the value is rounded down, so that
+ * 99.999 % is not shown as 100 %. A value below 0.1 % keeps two significant digits, so that it is not shown as zero.
+ */
 export function percent(share: number): string {
-  return `${(Math.floor(share * 10_000 + 1e-9) / 100).toFixed(2)}%`;
-}
-
-/** Formats a failure rate as a percentage. Small rates keep two significant digits, so they are not shown as zero. */
-export function failureShare(failed: number, total: number): string {
-  return `${trim((100 * failed) / total)}%`;
+  const decimals = share > 0 && share < 0.001 ? Math.min(MAX_DECIMALS, -1 - Math.floor(Math.log10(share) + 1e-9)) : 2;
+  return `${(Math.floor(share * 10 ** (decimals + 2) + 1e-9) / 10 ** decimals).toFixed(decimals)}%`;
 }
 
 export function perSecond(count: number, seconds: number): string {

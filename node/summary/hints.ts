@@ -89,7 +89,12 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
     new RegExp(`${REASON.noStream}|HTTP/2`),
     "The target takes no more streams. Lower `http.streams`, or raise the target's limit.",
   ],
-  [/^blocked$/, REASON.notAllowed, "Allow the address on every agent with --allow-target."],
+  [
+    /^blocked$/,
+    REASON.notAllowed,
+    "Allow the address on every agent with --allow-target. In Kubernetes, give that flag to `loadswarm up`, or set " +
+      "the chart's allowTargets.",
+  ],
   [
     /^timeout$/,
     new RegExp(`${REASON.connecting}|^ETIMEDOUT`),

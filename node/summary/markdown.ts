@@ -3,9 +3,10 @@
 
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
+import { peakNote } from "./agents.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
-import { duration, failureShare, perSecond, trim } from "./format.ts";
+import { duration, percent, perSecond, trim } from "./format.ts";
 import { figuresOf, isCustom, isTrend, measuredText, nounOf, phaseText, trendOf, trendValue } from "./metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
@@ -82,9 +83,9 @@ function facts(summary: Summary): string[] {
   const figures = {
     duration: duration(durationSeconds * 1000),
     [`${nounOf(summary)}s`]: `${requests.total} (${trim(requests.rate)}/s)`,
-    failed: requests.failed === 0 ? "none" : failureShare(requests.failed, requests.total),
+    failed: requests.failed === 0 ? "none" : percent(requests.failed / requests.total),
     "p(95)": duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0),
-    agents: `${agents.reported} of ${agents.planned}${agents.lost > 0 ? `, ${agents.lost} lost` : ""}`,
+    agents: `${agents.reported} of ${agents.planned}${peakNote(summary)}${agents.lost > 0 ? `, ${agents.lost} lost` : ""}`,
     generator: generator.verdict,
   };
   const ledger = `${iterations.scheduled} iterations scheduled = ${iterations.started} started + ${dropped} dropped + ${iterations.lost} lost`;
@@ -146,7 +147,7 @@ function requests(summary: Summary): string[] {
       code(name),
       String(step.requests),
       perSecond(step.requests, summary.durationSeconds),
-      step.failed === 0 ? "-" : failureShare(step.failed, step.requests),
+      step.failed === 0 ? "-" : percent(step.failed / step.requests),
       ...STATISTICS.map((one) => (step.duration.count === 0 ? "-" : duration(step.duration[one]))),
     ],
   );

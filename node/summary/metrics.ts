@@ -3,7 +3,7 @@
 import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
 import { E2E_ERROR, LEDGER_METRICS } from "../plan/syntax/ledger.ts";
 import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS, SSE_METRICS } from "../plan/syntax/thresholds.ts";
-import { bytes, duration, failureShare, percent, trim } from "./format.ts";
+import { bytes, duration, percent, trim } from "./format.ts";
 
 export function isTrend(metric: Metric): metric is Trend & { type?: "trend" } {
   return metric.type === undefined || metric.type === "trend";
@@ -68,8 +68,11 @@ export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): str
         ? ["no data"]
         : [format(metric.value), `min=${format(metric.min)}`, `max=${format(metric.max)}`];
     }
-    case "rate":
-      return [percent(metric.rate), `${metric.passes} out of ${metric.passes + metric.fails}`];
+    case "rate": {
+      // `rate` has been rounded already, and rounding it again could differ from a threshold's exact value.
+      const total = metric.passes + metric.fails;
+      return [percent(total === 0 ? 0 : metric.passes / total), `${metric.passes} out of ${total}`];
+    }
   }
 }
 
@@ -97,10 +100,11 @@ export function thresholdValue(
       ? percent(value)
       : `${trim(value)}/s`;
   }
-  if (aggregator === "rate" && name === "http_req_failed") return failureShare(value, 1);
+  if (aggregator === "rate" && name === "http_req_failed") return percent(value);
   if (aggregator === "rate") return name === "checks" ? percent(value) : `${trim(value)}/s`;
   if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
-  return duration(value);
+  // The statistics of a trend have six decimals, and the same figure must not differ here.
+  return duration(Math.round(value * 1e6) / 1e6);
 }
 
 /** Formats what a threshold measured. A counter that matched nothing has the value 0, but must not look measured. */

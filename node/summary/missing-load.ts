@@ -1,9 +1,12 @@
 // Finds the planned load that the generator failed to send, and explains it.
 
+import { printable } from "../common/printable.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
+import { listedAgentsText } from "./agents.ts";
 import { intervalS } from "./chart.ts";
+import { clipped, MIN_WORD_COLUMNS } from "./columns.ts";
 import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
@@ -32,7 +35,10 @@ interface Shortfall {
   readonly fraction?: number;
 }
 
-const because = (brief: string, detail: string): Shortfall[] => [{ text: `${brief}: ${detail}`, brief }];
+const because = (what: string, detail: string, brief = what): Shortfall[] => [{ text: `${what}: ${detail}`, brief }];
+
+/** A name may have spaces, so it is clipped here to leave room for the words that follow it. */
+const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
 
 function unsent(fraction: number, text: string, cause: LossCause | null = null): Shortfall[] {
   const share = `${percent(fraction)} of the load`;
@@ -74,15 +80,20 @@ export function shortfallsOf(summary: Summary): Shortfall[] {
 function refusals({ refusals = [] }: Summary): Shortfall[] {
   return [...Map.groupBy(refusals, ({ target }) => target)].flatMap(([target, all]) => {
     const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
-    return because(`${agents} refused the target ${target}`, "allow it on every agent with --allow-target");
+    return because(
+      `${agents} refused the target ${target}`,
+      "allow it on every agent with --allow-target, which `loadswarm up` takes too (in the chart: allowTargets)",
+      `${listedAgentsText(refusals, all)} refused the target ${target}`,
+    );
   });
 }
 
 /** No loss is tolerated here, because a small zone's whole load may be less than the tolerance for the run. */
 function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
+  const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
   return Object.entries(zones).flatMap(([zone, { withoutAgents }]) =>
-    withoutAgents ? because(`the zone ${onOneLine(zone)} lost all its agents`, "no other zone sends its load") : [],
+    withoutAgents ? because(lost(onOneLine(zone)), "no other zone sends its load", lost(briefName(zone))) : [],
   );
 }
 
@@ -100,6 +111,7 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Shortfall[
   return because(
     `the unique rows of ${[...tables].join(", ")} ran out, so the rest of the load was not sent`,
     "add rows",
+    `the unique rows of ${briefName([...tables].join(", "))} ran out`,
   );
 }
 

@@ -2,10 +2,11 @@
 // archive and show it.
 
 import type { Metric, SeriesPoint, Summary } from "../core/summary-type.ts";
+import { peakNote } from "./agents.ts";
 import { type Chart, type ChartEvent, intervalS, type Line, lineChart } from "./chart.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "./failures.ts";
-import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
+import { bytes, duration, percent, perSecond, trim } from "./format.ts";
 import { explained, hintFor } from "./hints.ts";
 import { html, type Markup } from "./markup.ts";
 import {
@@ -69,9 +70,9 @@ function head(summary: Summary, title: Markup): Markup {
   const { agents, requests, generator } = summary;
   const facts: (readonly [string, string | Markup])[] = [
     [`${nounOf(summary)}s`, `${requests.total} (${trim(requests.rate)}/s)`],
-    ["failed", requests.failed === 0 ? "none" : failureShare(requests.failed, requests.total)],
+    ["failed", requests.failed === 0 ? "none" : percent(requests.failed / requests.total)],
     ["p95", duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0)],
-    ["agents", agentsText(agents)],
+    ["agents", agentsText(agents, peakNote(summary))],
     ["generator", generator.verdict],
     ...(["setup", "teardown"] as const).flatMap((name) =>
       summary[name] ? [[name, phaseText(summary[name])] as const] : [],
@@ -92,9 +93,9 @@ function verdict(summary: Summary): Markup {
   return html`<div class="verdict ${tone}"><p><strong>${word}</strong><span>: ${headline}</span></p>${list}</div>`;
 }
 
-function agentsText({ planned, reported, lost, coverage }: Summary["agents"]): Markup {
-  if (coverage < 1) return bad(`${reported} of ${planned} reported`);
-  return lost > 0 ? bad(`${planned}, ${lost} lost`) : html`${planned}`;
+function agentsText({ planned, reported, lost, coverage }: Summary["agents"], note: string): Markup {
+  if (coverage < 1) return bad(`${reported} of ${planned} reported${note}`);
+  return lost > 0 ? bad(`${planned}${note}, ${lost} lost`) : html`${planned}${note}`;
 }
 
 function ticked(name: string, isGood: boolean): Markup {
@@ -271,7 +272,7 @@ function requests(summary: Summary, limit: number): Markup[] {
     selectSteps(summary, limit),
     ([name, step]) => {
       const { requests, failed, duration: trend, latency } = step;
-      const share = failed === 0 ? "-" : bad(failureShare(failed, requests));
+      const share = failed === 0 ? "-" : bad(percent(failed / requests));
       const texts = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) =>
         trend.count === 0 ? "-" : duration(ms),
       );

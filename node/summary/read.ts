@@ -134,6 +134,8 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   markedFailed: v.exactOptional(v.object({ reason: v.string() })),
   failedIterations: v.exactOptional(v.object({ exception: amount, failed: amount, dataExhausted: amount })),
   refusals: v.exactOptional(v.array(v.object({ agent: v.string(), target: v.string() }))),
+  unsetVariables: v.exactOptional(v.array(v.string())),
+  unsentVariables: v.exactOptional(v.array(v.string())),
   noQuorum: flag,
   partial: flag,
   requests: v.object({

@@ -5,7 +5,7 @@ import type { Failure, Summary } from "../core/summary-type.ts";
 import { MAX_COLUMNS, padded, widthOf, wrapped } from "./columns.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, sampleOf, timesText } from "./failures.ts";
-import { duration, failureShare, percent } from "./format.ts";
+import { duration, percent } from "./format.ts";
 import { adviceFor, hintFor } from "./hints.ts";
 import { aggregatorOf, measuredText, protocolOf, protocolsOf } from "./metrics.ts";
 import {
@@ -54,7 +54,7 @@ export function stepLines(summary: Summary, style: Style): string[] {
   const rows = selection.shown.map(([, step]) => [
     ...(isMixed ? [protocolOf(step)] : []),
     String(step.requests),
-    step.failed === 0 ? "-" : style.bad(failureShare(step.failed, step.requests)),
+    step.failed === 0 ? "-" : style.bad(percent(step.failed / step.requests)),
     ...statistics.map((name) => (step.duration.count === 0 ? "-" : duration(step.duration[name]))),
   ]);
   const names = selection.shown.map(([name]) => style.name(name));

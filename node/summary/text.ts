@@ -3,9 +3,10 @@
 
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
-import { clipped, packed, wrapped } from "./columns.ts";
+import { agentCountText, peakNote } from "./agents.ts";
+import { packed, wrapped } from "./columns.ts";
 import { failedIterationCounts } from "./failures.ts";
-import { bytes, counted, duration, percent, perSecond, trim } from "./format.ts";
+import { bytes, duration, percent, perSecond, trim } from "./format.ts";
 import { adviceFor } from "./hints.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { baseName, isCustom, isOfDelivery, phaseText, protocolsOf } from "./metrics.ts";
@@ -33,7 +34,7 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const summary = withPrintableNames(untrusted);
   const style = { ...styleOf(colour, listsAll, mode === "compact"), trendCells: options.trendCells };
   const { word, tone, headline, reasons } = verdictOf(untrusted);
-  const verdict = style[tone](style.strong(clipped(printable(`${word}: ${headline}`), style.columns)));
+  const verdict = style[tone](style.strong(printable(`${word}: ${headline}`)));
   const warnings = warningsOf(untrusted)
     // The list of thresholds already marks those that only warn, and they must not outshine one that failed.
     .filter(({ topic }) => mode === "full" || topic !== "warn threshold")
@@ -50,6 +51,17 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
     [verdict],
   ];
   return textOf(sections, style);
+}
+
+/** Returns the whole reasons of a verdict, for a command that prints no summary. Each ends with a line feed. */
+export function reasonsText(summary: Summary): string {
+  const { word, reasons } = verdictOf(summary);
+  const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
+  const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
+  const all = word === "PASSED" ? unsent.map(warningText) : reasons.map((text) => `${start}: ${text}`);
+  const style = styleOf(false, false, false);
+  const listed = select(all, style.limit);
+  return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
 /** Returns the table of zones alone, to follow another tool's summary. It is empty for a run in one zone. */
@@ -93,7 +105,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
   const isExact = iterations.started === iterations.scheduled && (vuTime?.lostSeconds ?? 0) < 1;
   const isWell = agents.lost === 0 && agents.coverage === 1;
   const run: [string, string[]][] = isWell
-    ? [["run", [`${summary.run}, on ${counted(agents.planned, "agent")}`]]]
+    ? [["run", [`${summary.run}, on ${agentCountText(summary)}`]]]
     : [
         ["run", [summary.run]],
         ["agents", [agentsText(summary, style, "")]],
@@ -141,8 +153,9 @@ function header(summary: Summary, style: Style): string[] {
   return packed("  ", [run, `plan ${summary.plan}`, `${state} after ${lasted}`, agentsText(summary, style, "agents ")]);
 }
 
-function agentsText({ agents: { planned, reported, lost, coverage } }: Summary, style: Style, label: string): string {
-  const agents = `${label}${reported} of ${planned} reported`;
+function agentsText(summary: Summary, style: Style, label: string): string {
+  const { planned, reported, lost, coverage } = summary.agents;
+  const agents = `${label}${reported} of ${planned} reported${peakNote(summary)}`;
   const notes = [lost > 0 ? `${lost} lost` : "", coverage < 1 ? `coverage ${percent(coverage)}` : ""].filter(Boolean);
   return notes.length === 0 ? agents : style.bad([agents, ...notes].join(", "));
 }

@@ -1,8 +1,10 @@
 // Says whether a run passed and why not. Every report opens with this verdict, and it agrees with the exit code.
 
 import { EXIT } from "../common/errors.ts";
+import { printable } from "../common/printable.ts";
 import type { Outcome, Summary } from "../core/summary-type.ts";
-import { widthOf } from "./columns.ts";
+import { listedAgentsText } from "./agents.ts";
+import { clipped, MIN_WORD_COLUMNS, shortened, widthOf } from "./columns.ts";
 import { exitCode, hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { counted, duration } from "./format.ts";
@@ -44,13 +46,35 @@ const DECIDING: readonly Warning["topic"][] = [
   "marked as failed",
 ];
 
+/** The line of a pass has these clauses for its warnings. Any other topic is followed by the text of its warning. */
+const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> = {
+  "load changed": () => "the load was changed",
+  "too many series": () => "a tag had too many values",
+  "timings inflated": () => "the generator inflated the timings",
+  "not measured": () => "a threshold matched no sample",
+  "not observed": () => "scrapes of the target's metrics failed",
+  "from another run": () => "messages of another run arrived",
+  "not followed": () => "a subscriber joined late or left early",
+  "short of CPU": ({ agents }) => `${counted(agents.shortOfCpu!.length, "agent")} ran short of CPU`,
+  "not ready": ({ unready }) => `${listedAgentsText(unready!)} sent no load for a time`,
+  "iterations failed": () => "iterations ended early",
+  "limited by the plan": () => "the plan's limits dropped iterations",
+  "not sent": (summary) => `some ${nounOf(summary)}s were not sent`,
+  "no success": (summary) => `no ${nounOf(summary)} succeeded`,
+  "rate not met": () => "some of the load was not sent",
+  "variable not sent": ({ unsentVariables }) =>
+    `${clipped(printable(unsentVariables!.join(", ")), MIN_WORD_COLUMNS)} did not reach the test`,
+};
+
+const NO_REQUEST = "no request was sent";
+
 /** With these errors the target sent no response. */
 const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
 /** One stall of the machine can mark this many points of a run as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
 
-/** The line of the verdict fits a terminal of this width, unless it has a single reason that is longer. */
+/** The line of the verdict fits a terminal of this width. */
 const LINE_COLUMNS = 80;
 
 /**
@@ -63,12 +87,15 @@ export function withOutcome(summary: Summary, code = exitCode(summary), reasons:
   const ofZero = summary.partial || untested(summary).length > 0 ? "incomplete" : "passed";
   const result = code === EXIT.pass ? ofZero : isIncomplete ? "incomplete" : "failed";
   const all = result === "passed" ? [] : [...reasons, ...reasonsOf(summary, result).map(({ text }) => text)];
-  if (result !== "passed" && all.length === 0) all.push(`the test set the exit code ${code}`);
+  const isExplained = result === "failed" ? all.some((text) => text !== NO_REQUEST) : all.length > 0;
+  if (result !== "passed" && !isExplained) all.unshift(`the test set the exit code ${code}`);
   return { ...summary, outcome: { result, exitCode: code, reasons: all } };
 }
 
 export function verdictOf(summary: Summary): Verdict {
-  const { outcome } = summary.outcome === undefined ? withOutcome(summary) : summary;
+  // Earlier releases stored a pass for runs that have not tested their target, so a pass is judged again.
+  const isJudged = summary.outcome !== undefined && summary.outcome.result !== "passed";
+  const { outcome } = isJudged ? summary : withOutcome(summary, summary.outcome?.exitCode);
   if (outcome === undefined) {
     const headline = `the run is still ${stateText(summary)}`;
     return { word: "INCOMPLETE", tone: "warn", reasons: [headline], headline, isShortened: false };
@@ -77,7 +104,7 @@ export function verdictOf(summary: Summary): Verdict {
   if (result === "passed") return passed(summary);
   const word = result === "failed" ? "FAILED" : "INCOMPLETE";
   const candidates = [reasons.join("; "), ...shortHeadlines(summary, outcome)];
-  const headline = candidates.find((text) => fits(word, text)) ?? candidates.at(-1)!;
+  const headline = candidates.find((text) => fits(word, text)) ?? fitted(word, candidates.at(-1)!);
   return {
     word,
     tone: result === "failed" ? "bad" : "warn",
@@ -94,7 +121,11 @@ export function otherWarnings(summary: Summary): Warning[] {
 }
 
 function fits(word: Verdict["word"], headline: string): boolean {
-  return widthOf(`${word}: ${headline}`) <= LINE_COLUMNS;
+  return widthOf(printable(`${word}: ${headline}`)) <= LINE_COLUMNS;
+}
+
+function fitted(word: Verdict["word"], headline: string): string {
+  return fits(word, headline) ? headline : shortened(printable(headline), LINE_COLUMNS - `${word}: `.length);
 }
 
 /** Returns ever shorter ways to give the reasons. The last has only the gravest one. */
@@ -127,29 +158,33 @@ function passed(summary: Summary): Verdict {
   const held = thresholds.filter(({ ok }) => ok).length;
   const warnings = warningsOf(summary).filter(({ topic }) => topic !== "warn threshold");
   const failedChecks = Object.values(checks).filter(({ fails }) => fails > 0).length;
-  const doubts = [
+  const clauses = warnings
+    .toReversed()
+    .filter(({ topic }) => topic !== "no success" || requests.failed === 0)
+    .map((warning) => CLAUSES[warning.topic]?.(summary) ?? warningText(warning));
+  const doubts = new Set([
+    ...unsentVariables(summary).map(({ brief }) => brief),
     ...(requests.failed > 0 ? [failedRequests(summary)[0]!.brief] : []),
     ...(agents.lost > 0 ? [`${counted(agents.lost, "agent")} lost`] : []),
     ...(summary.state === "stopped" ? ["the run was stopped"] : []),
-    ...(requests.total + requests.unanswered === 0 ? ["no request was sent"] : []),
     ...(generator.verdict === "bottleneck" ? ["the generator was overloaded"] : []),
     ...(failedChecks > 0 ? [`${counted(failedChecks, "check")} failed`] : []),
-    ...new Set(warnings.reverse().flatMap(({ topic }) => (topic === "no success" && requests.failed > 0 ? [] : topic))),
-  ];
+    ...clauses,
+  ]);
   const share = held === thresholds.length ? "" : `${held} of `;
   const parts = [
     thresholds.length === 0 ? "no thresholds were set" : `${share}${counted(thresholds.length, "threshold")} held`,
-    ...(doubts.length > 0 || requests.total === 0
+    ...(doubts.size > 0 || requests.total === 0
       ? doubts
       : [`${counted(requests.total, nounOf(summary))}, none failed`]),
   ];
   while (parts.length > 2 && !fits("PASSED", parts.join("; "))) parts.pop();
-  const isSure = held === thresholds.length && warnings.length === 0 && (held > 0 || doubts.length === 0);
+  const isSure = held === thresholds.length && warnings.length === 0 && (held > 0 || doubts.size === 0);
   return {
     word: "PASSED",
     tone: isSure ? "good" : "warn",
     reasons: [],
-    headline: parts.join("; "),
+    headline: fitted("PASSED", parts.join("; ")),
     isShortened: false,
   };
 }
@@ -160,8 +195,10 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   if (summary.partial) return [plain(`no results came after ${after}, so the end is unknown`)];
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
-    .map((warning) => ({ text: warningText(warning), brief: warning.topic }));
-  if (summary.abort !== undefined && summary.abort.cause !== "script") return deciding;
+    // The gravest one keeps its text, because "setup failed" alone does not say why.
+    .map((warning, i) => ({ text: warningText(warning), brief: i === 0 ? warningText(warning) : warning.topic }));
+  if (summary.abort !== undefined && summary.abort.cause !== "script")
+    return [...deciding, ...unsentVariables(summary)];
   const brief = crossedText(summary);
   const crossed = crossedReasons(summary).map((text) => ({ text, brief }));
   const unsent = summary.state === "finished" ? shortfallsOf(summary) : [];
@@ -174,7 +211,14 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
     ...(summary.state === "stopped" ? [plain(`the run was stopped after ${after}`)] : []),
     ...(result === "failed" ? [...ofTarget, ...unsent] : [...unsent, ...ofTarget]),
     ...(isAborted ? [plain(`a threshold aborted the run after ${after}`)] : []),
+    ...unsentVariables(summary),
   ];
+}
+
+function unsentVariables(summary: Summary): Reason[] {
+  return warningsOf(summary)
+    .filter(({ topic }) => topic === "variable not sent")
+    .map((warning) => ({ text: warningText(warning), brief: CLAUSES[warning.topic]!(summary) }));
 }
 
 export function crossedReasons(summary: Summary): string[] {
@@ -191,16 +235,21 @@ function untested(summary: Summary): Reason[] {
   const plain = (text: string): Reason[] => [{ text, brief: text }];
   const sent = requests.total + requests.unanswered;
   const unreached = errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
-  const isAllFailed = requests.failed === requests.total && unreached >= requests.total;
+  const ended = errors.reduce((sum, { count }) => sum + count, 0);
+  const isNothingSent = ended >= requests.total && requests.bytesSent + requests.bytesReceived === 0;
+  const isAllFailed = requests.failed === requests.total && (unreached >= requests.total || isNothingSent);
   if (isAllFailed && requests.failed > 0) return failedRequests(summary);
   const thrown = failedIterations?.exception ?? 0;
   if (thrown > 0 && thrown >= iterations.completed) return plain("every iteration ended with an exception");
   if (state === "finished" && wereVusSlowed(summary))
     return plain("the generator was overloaded, so its VUs sent less than they should");
   // A stream or a subscription that is open until the end has received something.
-  if (state !== "finished" || requests.total > 0 || requests.bytesReceived > 0) return [];
+  if (requests.total > 0 || requests.bytesReceived > 0) return [];
+  if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
   if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
-  return iterations.started > 0 && iterations.completed === 0 ? plain("no request or iteration ever ended") : [];
+  return plain(
+    iterations.started > 0 && iterations.completed === 0 ? "no request or iteration ever ended" : NO_REQUEST,
+  );
 }
 
 /** VUs have no schedule, so a saturated generator drops nothing. It only makes them slower. */

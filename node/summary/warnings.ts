@@ -36,6 +36,7 @@ const EXPLAINERS = {
   "not sent": unsentRequests,
   "no success": noSuccess,
   "rate not met": missingLoad,
+  "variable not sent": unsentVariables,
   "marked as failed": ({ markedFailed }) =>
     markedFailed === undefined ? [] : [withoutPrefix(markedFailed.reason) || "by the script"],
   "not started": ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
@@ -142,6 +143,11 @@ function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
 function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
   const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
   return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
+}
+
+function unsentVariables({ unsentVariables: names = [] }: Summary): string[] {
+  if (names.length === 0) return [];
+  return [`the test read ${names.join(", ")}, which your shell has but the agents did not get; pass each explicitly`];
 }
 
 function aborted({ abort, teardown }: Summary): string[] {

@@ -3,7 +3,7 @@
 import type { Summary, ThresholdResult, Trend, ZoneSummary } from "../core/summary-type.ts";
 import { readTagList } from "../plan/syntax/tag-list.ts";
 import { isFailing } from "./exit-code.ts";
-import { duration, trim } from "./format.ts";
+import { duration, percent } from "./format.ts";
 import { measuredText, trendOf } from "./metrics.ts";
 import { byGravity, select, type Selection } from "./selection.ts";
 
@@ -65,7 +65,6 @@ export interface ZoneColumn {
 export function zoneColumns({ zones = {} }: Summary, statistics: readonly (keyof Trend)[]): ZoneColumn[] {
   const all = Object.values(zones);
   const total = all.reduce((sum, { requests }) => sum + requests.total, 0);
-  const percent = (fraction: number): string => `${trim(100 * fraction)}%`;
   const column = (title: string, value: ZoneColumn["value"], format: (value: number) => string): ZoneColumn => ({
     title,
     value,

@@ -108,7 +108,10 @@ test("the reason names the causes of lost load, and the agent that refused a tar
   const why = (change: Partial<Summary>) => whyRateNotMet(fullSummary({ ...GOOD, ...change }))!;
   assert.match(why({ vuTime: { plannedSeconds: 250, lostSeconds: 180 } }), /^180 of 250 VU-seconds .* no quorum/);
   assert.match(why({ iterations: { ...dropped({}), lost: 100 } }), /^100 of 1000 iterations .* no quorum/);
-  assert.match(why({ refusals: REFUSALS }), /^agent agent-2 refused the target http:..shop.test: .*--allow-target$/);
+  assert.match(
+    why({ refusals: REFUSALS }),
+    /^agent agent-2 refused the target http:..shop.test: .*--allow-target, .*allowTargets\)$/,
+  );
 });
 
 test("a partial summary never has the verdict pass", () => {

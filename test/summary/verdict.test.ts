@@ -2,12 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { widthOf } from "../../node/summary/columns.ts";
 import { asPartial, exitCode } from "../../node/summary/exit-code.ts";
+import { junit } from "../../node/summary/junit.ts";
 import { markdown } from "../../node/summary/markdown.ts";
 import { summaryPage } from "../../node/summary/page.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { summaryText } from "../../node/summary/text.ts";
-import { withOutcome } from "../../node/summary/verdict.ts";
+import { verdictOf, withOutcome } from "../../node/summary/verdict.ts";
 import { fullSummary } from "./summaries.ts";
 
 const HELD = { metric: "http_req_failed", expression: "rate<0.01", ok: true, value: 0 };
@@ -16,6 +18,8 @@ const FAILING = { ...HELD, ok: false, value: 0.8 };
 const WARNS = { metric: "http_req_waiting", expression: "med<1", ok: false, value: 2, level: "warn" };
 const counts = (lost) => ({ scheduled: 500, started: 500 - lost, completed: 500 - lost, dropped: {}, lost });
 const requests = (failed) => ({ total: 500, failed, unanswered: 0, rate: 50, bytesSent: 1, bytesReceived: 1 });
+const NO_REQUESTS = { total: 0, failed: 0, unanswered: 0, rate: 0, bytesSent: 0, bytesReceived: 0 };
+const refusalsBy = (length, target) => Array.from({ length }, (_, i) => ({ agent: `loadswarm-vtdw${i}`, target }));
 
 function healthy(change = {}) {
   return fullSummary({
@@ -63,6 +67,23 @@ const CASES = [
     healthy({ iterations: counts(19), agents: { planned: 3, reported: 3, lost: 1, coverage: 1 } }),
     111,
     "INCOMPLETE: 1 agent lost, so 3.80% of the load was not sent",
+  ],
+  [healthy({ requests: NO_REQUESTS }), 0, "INCOMPLETE: no request was sent"],
+  [
+    healthy({ requests: { ...NO_REQUESTS, total: 500, failed: 500 }, errors: [{ kind: "other", count: 500 }] }),
+    0,
+    "INCOMPLETE: 500 of 500 requests failed",
+  ],
+  [
+    healthy({ thresholds: [HELD], unready: ["a", "b"].map((agent) => ({ agent, reason: "no files" })) }),
+    0,
+    "PASSED: 1 threshold held; 2 agents sent no load for a time",
+  ],
+  [healthy({ unsentVariables: ["TOKEN"] }), 0, "PASSED: 2 thresholds held; TOKEN did not reach the test"],
+  [
+    healthy({ refusals: refusalsBy(3, "http://web.monitoring.svc.cluster.local:8080") }),
+    111,
+    "INCOMPLETE: 3 agents refused the target http://web.monitori….cluster.local:8080",
   ],
   [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
   [saturatedFor(6), 0, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
@@ -120,4 +141,73 @@ test("the verdict follows the exit code of another tool, also when the summary i
   assert.equal(again(withOutcome(healthy(), 3)), "FAILED: the test set the exit code 3");
   assert.equal(again(withOutcome(healthy(), 21, ["an expectation failed"])), "FAILED: an expectation failed");
   assert.match(again(withOutcome(healthy({ thresholds: [SLOW] }), 0)), /^PASSED/);
+});
+
+test("a run without a request has not passed, whatever its state, its exit code or an earlier release says", () => {
+  const idle = healthy({ requests: NO_REQUESTS });
+  const stored = { ...idle, outcome: { result: "passed", exitCode: 0, reasons: [] } };
+  for (const summary of [stored, withOutcome({ ...idle, state: "stopped" }, 0)])
+    assert.match(summaryText(summary), /^INCOMPLETE: .*no request was sent\n/);
+  assert.match(summaryText(withOutcome(idle, 3)), /^FAILED: the test set the exit code 3; no request was sent\n/);
+  assert.equal(verdictOf({ ...idle, requests: { ...NO_REQUESTS, bytesReceived: 9 } }).word, "PASSED");
+});
+
+test("the line keeps its reason and fits 80 columns, whatever the length of the names", () => {
+  for (const part of ["x", "a b ", "界", "\u001b"]) {
+    for (const length of [1, 12, 30, 45, 70, 5000]) {
+      const name = part.repeat(length);
+      const failures = [{ name, status: 0, kind: "data_exhausted", reason: "", count: 1 }];
+      const zone = { agents: 1, requests: { total: 1, failed: 0 }, metrics: {}, withoutAgents: true };
+      for (const [change, reason] of [
+        [{ refusals: [{ agent: name, target: name }] }, /(1 agent|agent .*) refused the target ./],
+        [{ refusals: refusalsBy(10, name) }, /at least 10 agents refused the target ./],
+        [{ iterations: counts(1), zones: { [name]: zone } }, /the zone .* lost all its agents/],
+        [{ failures, failedIterations: { exception: 0, failed: 0, dataExhausted: 1 } }, /unique rows of .* ran out/],
+        [{ state: "aborted", abort: { cause: "setup", reason: `no login for ${name}` } }, /setup failed: no login for/],
+        [{ thresholds: [{ ...SLOW, metric: `m{zone:${name}}` }] }, /threshold.* crossed|<200 crossed/],
+        [{ unsentVariables: [name] }, /did not reach the test/],
+      ]) {
+        const summary = healthy(change);
+        const { word, headline } = verdictOf(summary);
+        const line = summaryText(summary).trimEnd().split("\n").at(-1);
+        assert.match(line, reason);
+        assert.match(headline, reason);
+        assert.ok(line.startsWith(`${word}: `) && widthOf(line) <= 80, line);
+      }
+    }
+  }
+});
+
+test("agents that replaced others are not counted as if all had run at once", () => {
+  const changes = [{}, { joined: 5 }, { left: 5 }, ...Array(6).fill({ joined: 1, left: 1 })];
+  const series = changes.map((change, t) => ({ ...healthy().series[0], t, ...change }));
+  const summary = healthy({ series, agents: { planned: 14, reported: 14, lost: 0, coverage: 1 } });
+  assert.match(summaryText(summary), /on up to 8 agents at once, 14 in all/);
+  for (const report of [summaryText(summary, { mode: "full" }), markdown(summary), summaryPage(summary)])
+    assert.match(report, /14( reported)? \(up to 8 at once\)/);
+  assert.match(summaryText(healthy()), /, on 3 agents\n/);
+});
+
+test("a share of failures is the same figure in every place of every report", () => {
+  for (const [failed, total, shown] of [
+    [214, 4490, "4.76%"],
+    [4, 89_776, "0.0044%"],
+    [1, 10_000, "0.010%"],
+    [999_999, 1_000_000, "99.99%"],
+    [476_999, 10_000_000, "4.76%"],
+  ]) {
+    const rate = Number((failed / total).toFixed(6));
+    const step = { ...healthy().steps.search, requests: total, failed };
+    const summary = healthy({
+      requests: { ...requests(failed), total },
+      steps: { a: step, b: step },
+      checks: {},
+      metrics: { "http_req_failed{name:a}": { type: "rate", rate, passes: failed, fails: total - failed } },
+      thresholds: [{ ...FAILING, value: failed / total }],
+    });
+    const page = summaryPage(summary).replace(/<style>.*?<\/style>|<.*?>/gs, " ");
+    const texts = ["compact", "full"].map((mode) => summaryText(summary, { mode }));
+    for (const report of [...texts, markdown(summary), page, junit(summary)])
+      assert.deepEqual([...new Set(report.match(/[\d.]+%/g))], [shown]);
+  }
 });

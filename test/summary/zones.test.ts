@@ -22,15 +22,15 @@ it("says nothing of zones for a run in one zone", () => {
 it("lists the zones by weight, and marks only the one whose threshold failed", () => {
   const summary = summaryWithZones();
   const table = [
-    "    ZONES   agents  planned  sent  count  failed    med  p(95)    max",
-    "    eu           2      70%   70%    700       -   10ms   20ms   40ms",
-    "    us           2      20%   20%    200      1%   45ms   90ms  180ms",
-    "    asia ✗       2      10%   10%    100       -  200ms  400ms  800ms",
+    "    ZONES   agents  planned    sent  count  failed    med  p(95)    max",
+    "    eu           2   70.00%  70.00%    700       -   10ms   20ms   40ms",
+    "    us           2   20.00%  20.00%    200   1.00%   45ms   90ms  180ms",
+    "    asia ✗       2   10.00%  10.00%    100       -  200ms  400ms  800ms",
   ];
   assert.ok(summaryText(summary).includes(table.join("\n")), summaryText(summary));
   assert.match(
     markdown(summary),
-    /\| `us` \| 2 \| 20% .*\n\| `asia` ❌ \| 2 \| 10% \| 10% \| 100 \| - \| 200ms \| 400ms/,
+    /\| `us` \| 2 \| 20.00% .*\n\| `asia` ❌ \| 2 \| 10.00% \| 10.00% \| 100 \| - \| 200ms \| 400ms/,
   );
   const rows = /<h2>Zones.*?<\/table>/s.exec(summaryPage(summary))[0].split("<tr>").slice(2);
   assert.deepEqual(
@@ -66,7 +66,7 @@ it("finds the thresholds of a zone with any name, and keeps that name as text", 
       [[name, 1]],
     );
     for (const render of RENDERERS) assert.doesNotMatch(render(read), /\u001b|^PASSED/m);
-    assert.match(summaryText(read), /ZONES.* ✗\s+2 +10%/s);
+    assert.match(summaryText(read), /ZONES.* ✗\s+2 +10.00%/s);
     assert.doesNotMatch(summaryPage(read), /<img/);
   }
 });
@@ -84,8 +84,11 @@ it("follows another tool's summary, whose stdout a program may read, and leaves 
     await writeOutputs(summary, { json: null, junit: null, html: null, hasText: false, ...options }, io);
     return `${io.stdout.text}|${io.stderr.text}`;
   };
-  assert.match(await written(summaryWithZones(), {}), /^\|\n +ZONES.*800ms\n$/s);
-  assert.match(await written(summaryWithZones(), { endsWithVerdict: true }), /^\n +ZONES.*800ms\nFAILED[^\n]*\n\|$/s);
-  assert.equal(await written(summaryWithZones(), { "summary-mode": "disabled" }), "|");
-  assert.equal(await written(fullSummary(), {}), "|");
+  assert.match(await written(summaryWithZones(), {}), /^\|\n +ZONES.*800ms\n(the run failed: [^\n]*\n)+$/s);
+  assert.match(
+    await written(summaryWithZones(), { endsWithVerdict: true }),
+    /^\n +ZONES.*800ms\nFAILED[^\n]*\n\|the run failed: /s,
+  );
+  assert.match(await written(summaryWithZones(), { "summary-mode": "disabled" }), /^\|(the run failed: .*\n)+$/);
+  assert.equal(await written(fullSummary({ thresholds: [] }), {}), "|");
 });

@@ -1,7 +1,7 @@
 // Shows the result of a search as text and as an HTML page, each with a chart of latency and errors against the rate.
 
 import { printable } from "../../common/printable.ts";
-import { duration, failureShare, trim } from "../../summary/format.ts";
+import { duration, percent, trim } from "../../summary/format.ts";
 import { type Markup, html } from "../../summary/markup.ts";
 import { bad, good, pageOf, table } from "../../summary/page-parts.ts";
 import { textTable } from "../output/text-table.ts";
@@ -13,7 +13,7 @@ const PLOT = { left: 70, right: 934, top: 10, bottom: 176 };
 const perSecond = (rate: number): string => `${trim(rate)}/s`;
 const loadText = (load: number, { unit }: Pick<Step, "unit">): string =>
   unit === undefined ? perSecond(load) : `${Math.round(load)} ${load === 1 ? "user" : unit}`;
-const failedText = ({ failedFraction }: Step): string => failureShare(failedFraction, 1);
+const failedText = ({ failedFraction }: Step): string => percent(failedFraction);
 const resultText = ({ passed, limitedBy }: Step): string =>
   passed ? "passed" : limitedBy === "target" ? "failed" : "generator";
 const byRate = (steps: readonly Step[]): Step[] => steps.toSorted((a, b) => a.rate - b.rate);
@@ -83,7 +83,7 @@ export function breakpointPage(breakpoint: Breakpoint): string {
   ]);
   const charts = [
     chart("Latency", breakpoint, ["p50", "p95", "p99"], duration),
-    chart("Failed requests", breakpoint, ["failedFraction"], (value) => failureShare(value, 1)),
+    chart("Failed requests", breakpoint, ["failedFraction"], percent),
   ];
   return pageOf(`${plan}: breakpoint`, null, [
     html`<h1>${plan} <span class="outcome">${loadText(sustainedRate, breakpoint)} sustained</span></h1>`,

@@ -1,9 +1,10 @@
 // Judges one step by its summary, and sums up the steps of a search as `loadswarm.breakpoint/1`.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { peakAgents } from "../../summary/agents.ts";
 import { isFailing, whyRateNotMet } from "../../summary/exit-code.ts";
 import { causeOf } from "../../summary/failures.ts";
-import { failureShare, trim } from "../../summary/format.ts";
+import { percent, trim } from "../../summary/format.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { type Bounds, type Tried, boundsOf } from "./search.ts";
 
@@ -66,7 +67,7 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
     p50: durations?.med ?? 0,
     p95: durations?.["p(95)"] ?? 0,
     p99: durations?.["p(99)"] ?? 0,
-    agents: summary.agents.planned,
+    agents: peakAgents(summary),
     run: summary.run,
   };
 }
@@ -108,7 +109,7 @@ function targetReason({ thresholds, failures = [], requests }: Summary, failedFr
   const hasThresholds = thresholds.some(({ level }) => level !== "warn");
   const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
   if (!(fraction >= MAX_FAILED_FRACTION)) return null;
-  const share = `${failureShare(fraction, 1)} of the requests`;
+  const share = `${percent(fraction)} of the requests`;
   if (hasThresholds) return { reason: `${share} got no response` };
   return { reason: `${share} failed${top}`, ...(topFailure && { topFailure }) };
 }

@@ -1,13 +1,12 @@
 // Picks the figures of a running test that show trouble early: rate, latency, failures, users, agents and thresholds.
 
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { peakAgents } from "../../summary/agents.ts";
 import { isFailing } from "../../summary/exit-code.ts";
 import { causeOf } from "../../summary/failures.ts";
-import { counted, duration, failureShare, trim } from "../../summary/format.ts";
+import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
-
-/** A rate counts as behind its plan below this fraction. One second of a low rate varies by a whole iteration too. */
-const MIN_RATE_FRACTION = 0.95;
+import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
 
 export interface Figure {
   readonly text: string;
@@ -15,9 +14,18 @@ export interface Figure {
 }
 
 /** Returns the figures in rows that each fit a terminal. There are none before the run has started. */
-export function liveFigures(summary: Summary): Figure[][] {
+export function liveFigures(summary: Summary, shortfall: string | null): Figure[][] {
   if (summary.state === "scheduled") return [];
-  return [[...loadOf(summary), agentsOf(summary), ...generatorOf(summary)], failuresOf(summary), thresholdsOf(summary)];
+  return [
+    [...loadOf(summary), agentsOf(summary), ...generatorOf(summary)],
+    shortfall === null ? [] : [{ text: shortfallText(shortfall), tone: "bad" }],
+    failuresOf(summary),
+    thresholdsOf(summary),
+  ];
+}
+
+export function shortfallText(reason: string): string {
+  return `below the plan: ${reason}`;
 }
 
 /** A run that has ended has no current second, and its last interval is incomplete. */
@@ -37,8 +45,9 @@ function loadOf(summary: Summary): Figure[] {
   ];
 }
 
-function agentsOf({ agents: { planned, lost }, current }: Summary): Figure {
-  const text = counted(current?.agents ?? planned, "agent");
+function agentsOf(summary: Summary): Figure {
+  const { lost } = summary.agents;
+  const text = counted(summary.current?.agents ?? peakAgents(summary), "agent");
   return lost > 0 ? { text: `${text} (${lost} lost)`, tone: "warn" } : { text, tone: "plain" };
 }
 
@@ -50,7 +59,7 @@ function generatorOf(summary: Summary): Figure[] {
 /** The first failure is the most frequent. It may be a check or an exception while every request succeeds. */
 function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }: Summary): Figure[] {
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
-  const share = failed === 0 ? "failures" : `${failureShare(failed, total)} of ${nounOf({ steps })}s failed`;
+  const share = failed === 0 ? "failures" : `${percent(failed / total)} of ${nounOf({ steps })}s failed`;
   const reason = top === undefined ? "" : `, most often ${causeOf(top)} (${top.name})`;
   return [{ text: share + reason, tone: "bad" }];
 }

@@ -6,7 +6,7 @@ import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
 import type { TextOptions } from "../../summary/text.ts";
-import { withOutcome } from "../../summary/verdict.ts";
+import { verdictOf, withOutcome } from "../../summary/verdict.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
 
@@ -88,7 +88,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
   const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
   let summary = ofRun;
-  const { summaryText, zonesText } = await import("../../summary/text.ts");
+  const { reasonsText, summaryText, zonesText } = await import("../../summary/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map((output) => ({
@@ -117,6 +117,11 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
       const table = zonesText(summary, { colour: wantsColour(stream, io.env), listsAll });
       if (table !== "") unguarded(stream).write(`\n${table}`);
     }
+    // Without the text summary, nothing else would say why the command exits as it does.
+    const hasLine = mode !== "disabled" && (options.hasText !== false || options.endsWithVerdict === true);
+    const isSaid = hasLine && (options.hasText !== false || !verdictOf(summary).isShortened);
+    const reasons = isSaid || options.keepsVerdict ? "" : reasonsText(summary);
+    if (reasons !== "") unguarded(io.stderr).write(reasons);
     printText();
   };
   const onFailures = (messages: readonly string[]): void => {

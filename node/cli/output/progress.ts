@@ -8,7 +8,8 @@ import { duration, trim } from "../../summary/format.ts";
 import { stateText } from "../../summary/outcome.ts";
 import { changeText } from "../../summary/warnings.ts";
 import { unguarded } from "./guarded-stream.ts";
-import { type Figure, liveFigures } from "./live-figures.ts";
+import { type Figure, liveFigures, shortfallText } from "./live-figures.ts";
+import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
@@ -16,7 +17,7 @@ const LINE_EVERY_MS = 5000;
 const EARLY_MS = 50;
 
 /** The time and the live figures take this many rows below the bars. */
-const FIGURE_ROWS = 4;
+const FIGURE_ROWS = 5;
 const COLOURS: Readonly<Record<Figure["tone"], string>> = { plain: "", warn: "\x1b[33m", bad: "\x1b[31m" };
 const DEFAULT_COLOUR = "\x1b[39m";
 
@@ -59,6 +60,24 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
   return new BarProgress(bars, stream, lines, wantsColour(stream, io.env));
 }
 
+/** Another tool's display has no place for the reason why load is missing, so each new reason becomes a note. */
+export function withShortfallNotes(progress: Progress): Progress {
+  const shortfall = new LiveShortfall();
+  const said = new Set<string>();
+  return {
+    update(summary) {
+      progress.update(summary);
+      const reason = shortfall.reasonOf(summary);
+      if (reason === null || said.has(reason)) return;
+      said.add(reason);
+      progress.note(printable(shortfallText(reason)));
+    },
+    untilNextMs: () => progress.untilNextMs(),
+    note: (text) => progress.note(text),
+    stop: () => progress.stop(),
+  };
+}
+
 class BarProgress implements Progress {
   readonly #bars: MultiBar;
   readonly #stream: Io["stdout"];
@@ -70,6 +89,7 @@ class BarProgress implements Progress {
   readonly #byScenario = new Map<string, SingleBar>();
   readonly #figures: SingleBar[] = [];
   readonly #hasColour: boolean;
+  readonly #shortfall = new LiveShortfall();
 
   constructor(bars: MultiBar, stream: Io["stdout"], lines: LineProgress, hasColour: boolean) {
     this.#hasColour = hasColour;
@@ -98,7 +118,10 @@ class BarProgress implements Progress {
     }
     const elapsed = `${duration(Math.floor(summary.durationSeconds) * 1000)} elapsed`;
     const time: Figure = { text: [elapsed, ...remainingOf(summary)].join(", "), tone: "plain" };
-    const rows = [summary.state === "scheduled" ? [] : [time], ...liveFigures(summary)].filter((row) => row.length > 0);
+    const rows = [
+      summary.state === "scheduled" ? [] : [time],
+      ...liveFigures(summary, this.#shortfall.reasonOf(summary)),
+    ].filter((row) => row.length > 0);
     for (let i = 0; i < Math.max(rows.length, this.#figures.length); i++) {
       // A function as the format keeps cli-progress from reading braces in a name as its own placeholders.
       const bar = (this.#figures[i] ??= this.#bars.create(
@@ -138,8 +161,9 @@ class LineProgress implements Progress {
   readonly #stream: Io["stdout"];
   readonly #io: Io;
   readonly #everyMs: number;
+  readonly #shortfall = new LiveShortfall();
   #lastMs = Number.NEGATIVE_INFINITY;
-  /** A change of the state or the conditions is printed at once. */
+  /** A change of the state, the conditions or the reason for missing load is printed at once. */
   #lastStatus: string | null = null;
   #isRunning = false;
 
@@ -154,15 +178,17 @@ class LineProgress implements Progress {
     const conditions = conditionsOf(summary)
       .map((condition) => `, ${condition}`)
       .join("");
-    if (summary.state + conditions === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
+    const shortfall = this.#shortfall.reasonOf(summary);
+    const status = summary.state + conditions + shortfall;
+    if (status === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;
-    this.#lastStatus = summary.state + conditions;
+    this.#lastStatus = status;
     this.#isRunning = summary.state === "running";
     const scenarios = Object.entries(summary.scenarios).map(
       ([name, { progress }]) =>
         `${name}${hasEnd(summary) ? ` ${Math.floor(progress * 100)}%,` : ":"} ${detailOf(summary, name)}`,
     );
-    const figures = liveFigures(summary).flatMap((row) =>
+    const figures = liveFigures(summary, shortfall).flatMap((row) =>
       row.length === 0 ? [] : row.map(({ text }) => text).join(", "),
     );
     const head = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}${remainingOf(summary)

@@ -2,10 +2,10 @@
 
 import { trim } from "../../summary/format.ts";
 
-const GROUPED = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
+const GROUPED = new Intl.NumberFormat("en", { maximumFractionDigits: 2 });
 
 export function number(value: number): string {
-  return Math.abs(value) < 10 ? trim(value) : GROUPED.format(value);
+  return Math.abs(value) < 1000 ? trim(value) : GROUPED.format(Number(trim(value)));
 }
 
 export function counted(count: number, noun: string): string {

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Summary, Trend } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
-import { duration, failureShare } from "../../summary/format.ts";
+import { duration, percent } from "../../summary/format.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
 import { Bar, Empty } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";
@@ -71,7 +71,7 @@ export function Statistics({ summary, earlier }: { summary: Summary; earlier: Su
   const time = (title: string, field: keyof Trend) =>
     figures<Endpoint>(title, ({ trend }) => (trend?.count ? trend[field] : null), duration);
   const failures = ({ failed, requests }: Endpoint) =>
-    failed === 0 ? null : <span class="bad">{`${number(failed)} (${failureShare(failed, requests)})`}</span>;
+    failed === 0 ? null : <span class="bad">{`${number(failed)} (${percent(failed / requests)})`}</span>;
   return (
     <>
       <Table<Endpoint>

@@ -2,8 +2,9 @@
 
 import type { VNode } from "preact";
 import type { Summary } from "../../core/summary-type.ts";
+import { peakAgents } from "../../summary/agents.ts";
 import { hasEnded, isFailing } from "../../summary/exit-code.ts";
-import { duration, failureShare } from "../../summary/format.ts";
+import { duration, percent } from "../../summary/format.ts";
 import { nounOf, trendOf } from "../../summary/metrics.ts";
 import { Tile } from "../base/parts.tsx";
 import { counted, number } from "../base/words.ts";
@@ -36,7 +37,7 @@ export function Tiles({ summary }: { summary: Summary }): VNode {
       />
       <Tile
         name="Failures"
-        value={requests.total === 0 ? "–" : failureShare(requests.failed, requests.total)}
+        value={requests.total === 0 ? "–" : percent(requests.failed / requests.total)}
         note={counted(requests.failed, nounOf(summary))}
         tone={requests.failed > 0 ? "bad" : ""}
       />
@@ -58,7 +59,7 @@ export function Tiles({ summary }: { summary: Summary }): VNode {
       />
       <Tile
         name="Agents"
-        value={number(isLive ? ((summary.current ?? last)?.agents ?? agents.planned) : agents.planned)}
+        value={number(isLive ? ((summary.current ?? last)?.agents ?? peakAgents(summary)) : peakAgents(summary))}
         note={trouble.filter(Boolean).join(", ") || (isLive ? "keeping up" : "kept up")}
         tone={trouble[0] !== "" || generator.verdict === "bottleneck" ? "bad" : trouble[1] === "" ? "" : "warn"}
       />

@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { agentCountText } from "../../summary/agents.ts";
 import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, trim } from "../../summary/format.ts";
@@ -79,14 +80,14 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
 }
 
 function Side({ name, run, summary }: { name: string; run: string; summary: Summary }): VNode {
-  const { startedAt, durationSeconds, requests, agents } = summary;
+  const { startedAt, durationSeconds, requests } = summary;
   const facts = [startedAt && dateText(startedAt), clock(durationSeconds), counted(requests.total, "request")];
   return (
     <section class="card side">
       <h2>
         {name}: <a href={linkTo("runs", run)}>{run}</a> <Badge {...outcomeOf(summary)} />
       </h2>
-      <p class="faint">{[...facts, counted(agents.planned, "agent")].filter(Boolean).join(" · ")}</p>
+      <p class="faint">{[...facts, agentCountText(summary)].filter(Boolean).join(" · ")}</p>
     </section>
   );
 }

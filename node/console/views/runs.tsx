@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { duration, failureShare } from "../../summary/format.ts";
+import { duration, percent } from "../../summary/format.ts";
 import type { Outcome } from "../../summary/outcome.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";
@@ -52,11 +52,7 @@ const COLUMNS: Column<RunEntry>[] = [
   },
   figures("Duration", ({ durationSeconds }) => durationSeconds ?? null, clock),
   { title: "Requests", value: ({ requests }) => requests ?? null },
-  figures(
-    "Failures",
-    ({ requests, failed = 0 }) => (requests ? failed / requests : null),
-    (share) => failureShare(share, 1),
-  ),
+  figures("Failures", ({ requests, failed = 0 }) => (requests ? failed / requests : null), percent),
   figures("p95", ({ p95 }) => p95 || null, duration),
 ];
 

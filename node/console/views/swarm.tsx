@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import type { GeneratorVerdict, Summary } from "../../core/summary-type.ts";
-import { trim } from "../../summary/format.ts";
+import { percent } from "../../summary/format.ts";
 import { runPath } from "../base/api.ts";
 import { useTitle } from "../base/browser.ts";
 import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
@@ -52,7 +52,6 @@ function conditionOf({ state, generator, outdated }: Member): keyof typeof CONDI
   return generator === "strained" ? generator : outdated ? "outdated" : "alive";
 }
 
-const shareText = (share: number): string => `${trim(100 * share)}%`;
 const sum = (members: readonly Member[], of: (member: Member) => number) => members.reduce((a, b) => a + of(b), 0);
 const unreachableIn = (members: readonly Member[]) => sum(members, ({ state }) => Number(state === "unreachable"));
 
@@ -127,7 +126,7 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
           { title: "Zone", kind: "text", value: ({ zone }) => zone || null },
           { title: "State", kind: "text", value: conditionOf, cell: badge },
           { title: "Threads", value: ({ weight }) => weight },
-          figures("Share", ({ share }) => share, shareText),
+          figures("Share", ({ share }) => share, percent),
           loadColumn("Load", ({ load }) => load ?? null),
         ]}
       />
@@ -147,7 +146,7 @@ function Zones({ zones }: { zones: readonly Zone[] }): VNode {
         { title: "Name", kind: "wide", value: ([name]) => name },
         { title: "Agents", value: ([, members]) => members.length },
         { title: "Unreachable", value: ([, members]) => unreachableIn(members) },
-        figures("Share", ([, members]) => sum(members, ({ share }) => share), shareText),
+        figures("Share", ([, members]) => sum(members, ({ share }) => share), percent),
         loadColumn("Highest load", ([, members]) => highestLoad(members)),
       ]}
     />

@@ -77,3 +77,26 @@ describe("after a run", () => {
     });
   }
 });
+
+it("the whole reason of a failure goes to stderr if no text summary shows it", async () => {
+  const reason = `no login ${"for this user ".repeat(20)}END`;
+  const failed = fullSummary({ state: "aborted", abort: { cause: "setup", reason } });
+  const files = { json: null, junit: null, html: null };
+  for (const options of [
+    { hasText: false },
+    { "summary-mode": "disabled" },
+    { hasText: false, endsWithVerdict: true },
+  ]) {
+    const io = new FakeIo();
+    await writeOutputs(failed, { ...files, ...options }, io);
+    assert.equal(io.stderr.text, `the run failed: setup failed: ${reason}; no load was sent\n`);
+  }
+  for (const [change, text] of [
+    [{}, /^$/],
+    [{ unsentVariables: ["TOKEN"] }, /^variable not sent: the test read TOKEN, /],
+  ]) {
+    const io = new FakeIo();
+    await writeOutputs(fullSummary({ thresholds: [], ...change }), { ...files, hasText: false }, io);
+    assert.match(io.stderr.text, text);
+  }
+});

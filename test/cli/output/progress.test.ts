@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { startProgress } from "../../../node/cli/output/progress.ts";
+import { startProgress, withShortfallNotes } from "../../../node/cli/output/progress.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { HOSTILE, SHOWN } from "../../support/controls.ts";
 import { FakeIo } from "../fake-io.ts";
@@ -135,7 +135,7 @@ it("the live view shows trouble, in colour only on a terminal without NO_COLOR",
       "31/s of 50/s",
       "p95 12ms, 7 VUs",
       "3 agents (1 lost)",
-      "100% of requests failed",
+      "100.00% of requests failed",
       "422 Unprocessable Content (pay {bar})",
       "crossed: http_req_failed rate<0.01 is 1",
     ])
@@ -153,4 +153,54 @@ it("the live view shows the elapsed and the remaining time", async () => {
     progress.stop();
     assert.match(io.stdout.text, shown);
   }
+});
+
+/** Returns a run at 100 a second, which has started these iterations in its seconds so far. */
+function running(started, dropped = {}, change = {}, point = {}) {
+  const series = started.map((count, t) => ({ t, target: 100, started: count, p95: 1, agents: 3, ...point }));
+  return fullSummary({
+    state: "running",
+    durationSeconds: series.length + 2,
+    agents: { planned: 3, reported: 3, lost: 0, coverage: 1 },
+    iterations: { ...summary.iterations, dropped },
+    series,
+    current: series.at(-1),
+    ...change,
+  });
+}
+
+it("every display gives the main reason while the load is below the plan, and none otherwise", async () => {
+  const refusals = [{ agent: "a", target: "http://web:8080" }];
+  const vus = { target: 0, plannedVUs: 10, lostVUs: 5 };
+  for (const [live, reason] of [
+    [running([], { refused_target: 9 }, { refusals }), "an agent's --allow-target does not cover http://web:8080"],
+    [running([0, 0], {}, { refusals }, vus), "an agent's --allow-target does not cover"],
+    [running([100, 40, 40], { late: 20, max_vus: 100 }), "all VUs are busy"],
+    [running([100, 40, 40], { late: 100, max_vus: 20 }), "the generator is overloaded"],
+    [running([0, 0], {}, { noQuorum: true }), "the agents cannot reach a majority"],
+    [running([66, 66], { late: 1 }, {}, { lost: 1 }), "the share of 2 lost agents was not sent"],
+    [running([0, 0], {}, { unready: [{ agent: "a", reason: "no secret" }] }), "1 agent did not get ready: no secret"],
+    [running([0, 0], {}, {}, vus), "not every agent sends or reports its share"],
+    [running([100, 100, 40], { late: 60 }), undefined],
+    [running([0, 0, 100, 100, 100], { late: 200 }), undefined],
+    [running([0, 0, 0], {}, {}, { target: 0 }), undefined],
+  ]) {
+    const { io, progress } = await terminal(24);
+    const plain = new FakeIo();
+    const notes = [];
+    const silent = withShortfallNotes({ update() {}, note: (text) => notes.push(text) });
+    for (const display of [progress, await startProgress(plain.stdout, plain), silent, silent]) display.update(live);
+    progress.stop();
+    for (const text of [seen(io.stdout.text).join("\n"), plain.stdout.text, notes.join("\n")])
+      assert.ok(reason ? text.includes(`below the plan: ${reason}`) : !text.includes("below the plan"), text);
+    assert.ok(notes.length <= 1);
+  }
+});
+
+it("the reason is that of the last seconds, not that of most drops in the run", async () => {
+  const io = new FakeIo();
+  const progress = await startProgress(io.stdout, io);
+  progress.update(running(Array(20).fill(0), { late: 2000 }));
+  progress.update(running(Array(30).fill(0), { late: 2000, max_vus: 1000 }));
+  assert.match(io.stdout.text, /generator is overloaded.*\n.*all VUs are busy/);
 });

@@ -305,7 +305,7 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await page.goto(`${serviceUrl}/#/runs/zoned`);
     await follow(page, "Zones 1");
     await page.getByRole("row", { name: MARKUP }).getByText("must be p(95)<300, and is 400ms").waitFor();
-    await page.getByRole("row", { name: /^us 2 20% 20% 200 1% 45ms 90ms/ }).waitFor();
+    await page.getByRole("row", { name: /^us 2 20.00% 20.00% 200 1.00% 45ms 90ms/ }).waitFor();
     await assertAccessible(page);
   });
 

@@ -102,7 +102,7 @@ test("runs are listed, reported and compared after every agent has been killed a
   ]);
   assert.match(status.out, RegExp(`${bad} .* failed`));
   assert.deepEqual(JSON.parse(report.out), live);
-  assert.match(compared.out, /http_req_failed rate +0% +100%/);
+  assert.match(compared.out, /http_req_failed rate +0\.00% +100\.00%/);
   assert.match(watched.err, /no runs yet/);
   assert.equal(plan.plan.scenarios.main.flow[0].headers.authorization, "***");
   await a.untilLogged(/is skipped: it is not JSON/);

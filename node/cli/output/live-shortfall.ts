@@ -1,0 +1,102 @@
+// Finds the main reason why a running test sends less than its plan.
+
+import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
+import { listedAgentsText } from "../../summary/agents.ts";
+import { onOneLine } from "../../summary/failures.ts";
+import { counted } from "../../summary/format.ts";
+
+/** A rate counts as behind its plan below this fraction. One second of a low rate varies by a whole iteration too. */
+export const MIN_RATE_FRACTION = 0.95;
+/** The load is judged over this many seconds. With more, a reason would stay on the screen long after a recovery. */
+const WINDOW_SECONDS = 4;
+/** This many of those seconds must be behind, so that a single stall that is made up goes without comment. */
+const MIN_SECONDS_BEHIND = 2;
+
+const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
+  ["max_vus", "all VUs are busy, so iterations are dropped; raise maxVUs"],
+  ["no_connection", "no connection is free, so iterations are dropped"],
+  ["late", "the generator is overloaded; add agents or CPU"],
+]);
+
+export class LiveShortfall {
+  /** The ledger only grows, so the reasons of the moment are its difference from an earlier one. */
+  readonly #ledgers: { atSeconds: number; dropped: Summary["iterations"]["dropped"] }[] = [];
+
+  /** Takes each summary of one run in turn. Returns null while the load is as planned. Names come last in the text. */
+  reasonOf(summary: Summary): string | null {
+    if (summary.state !== "running" || summary.phase !== undefined) return null;
+    const drops = this.#recentDrops(summary);
+    const points = recentPoints(summary);
+    const missed = missedIn(points.map(({ target, started }) => [target, target - started]));
+    const isBehind =
+      missed > 0 || missedIn(points.map((point) => [point.plannedVUs ?? 0, lostVUs(point, summary)])) > 0;
+    const [refusal] = summary.refusals ?? [];
+    const [reason = "", count = 0] = drops[0] ?? [];
+    // A refusal does not pass by itself, so it is shown before the first seconds are complete.
+    if (refusal !== undefined && (reason === "refused_target" || (isBehind && count === 0)))
+      return `an agent's --allow-target does not cover ${refusal.target}`;
+    if (!isBehind) return null;
+    if (summary.noQuorum) return "the agents cannot reach a majority of the swarm";
+    if (summary.failedIterations?.dataExhausted) return "a table has run out of unique rows";
+    // What no agent has dropped was the share of an agent that does not send or report.
+    if (count > 0 && 2 * count >= missed) return DROP_TEXTS.get(reason) ?? `iterations are dropped as ${reason}`;
+    return whyAgentsAreSilent(summary, points);
+  }
+
+  /** Returns how many iterations were dropped lately for each reason, the most frequent first. */
+  #recentDrops({ durationSeconds, iterations: { dropped } }: Summary): [reason: string, count: number][] {
+    const ledgers = this.#ledgers;
+    // The series lags behind the ledger, so the ledger is compared over a longer time.
+    const untilSeconds = durationSeconds - 2 * WINDOW_SECONDS;
+    ledgers.splice(
+      0,
+      ledgers.findLastIndex(({ atSeconds }) => atSeconds <= untilSeconds),
+    );
+    const before = ledgers[0] !== undefined && ledgers[0].atSeconds <= untilSeconds ? ledgers[0].dropped : {};
+    ledgers.push({ atSeconds: durationSeconds, dropped });
+    return Object.entries(dropped)
+      .map(([reason, count]): [string, number] => [reason, count - (before[reason] ?? 0)])
+      .filter(([, count]) => count > 0)
+      .sort((a, b) => b[1] - a[1]);
+  }
+}
+
+function recentPoints({ current, recent, series }: Summary): SeriesPoint[] {
+  return current === undefined ? [] : (recent ?? series).filter(({ t }) => t <= current.t).slice(-WINDOW_SECONDS);
+}
+
+/** The points of `recent` have no ledger of VU time. */
+function lostVUs({ plannedVUs = 0, vus = 0, lostVUs: lost = 0 }: SeriesPoint, { recent }: Summary): number {
+  return recent === undefined ? lost : plannedVUs - vus;
+}
+
+/** Returns the load that these seconds missed, or 0 if that is too little to speak of. */
+function missedIn(seconds: readonly [planned: number, missed: number][]): number {
+  const tolerance = 1 - MIN_RATE_FRACTION;
+  const allPlanned = seconds.reduce((sum, [planned]) => sum + planned, 0);
+  const allMissed = seconds.reduce((sum, [, missed]) => sum + missed, 0);
+  const behind = seconds.filter(([planned, missed]) => missed > tolerance * planned);
+  return behind.length >= MIN_SECONDS_BEHIND && allMissed > tolerance * allPlanned + 1 ? allMissed : 0;
+}
+
+/** The causes that are known to hold now come before those that the run has met at some time. */
+function whyAgentsAreSilent(summary: Summary, points: readonly SeriesPoint[]): string {
+  const { agents, zones = {}, failures = [], unready = [], series } = summary;
+  const emptyZone = Object.keys(zones).find((zone) => zones[zone]!.withoutAgents);
+  if (emptyZone !== undefined) return `no agent is left in the zone ${emptyZone}`;
+  const since = series.slice(
+    Math.max(
+      0,
+      series.findLastIndex(({ t }) => t <= points[0]!.t),
+    ),
+  );
+  const lost = since.reduce((sum, point) => sum + (point.lost ?? 0), 0);
+  if (lost > 0) return `the share of ${counted(lost, "lost agent")} was not sent`;
+  if (points.some(({ generator }) => generator === "bottleneck")) return DROP_TEXTS.get("late")!;
+  const crash = failures.find(({ kind }) => kind === THREAD_CRASH || kind === PROCESS_CRASH);
+  if (crash !== undefined) return `a load thread or process has crashed: ${onOneLine(crash.reason)}`;
+  if (agents.shortOfCpu !== undefined) return `${counted(agents.shortOfCpu.length, "agent")} ran short of CPU`;
+  if (unready.length > 0) return `${listedAgentsText(unready)} did not get ready: ${onOneLine(unready[0]!.reason)}`;
+  return "not every agent sends or reports its share; see loadswarm status";
+}

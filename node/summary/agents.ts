@@ -1,0 +1,38 @@
+// Counts the agents of a run in the words that all outputs share.
+
+import type { Summary } from "../core/summary-type.ts";
+import { MAX_REFUSALS } from "../metrics/results.ts";
+import { counted } from "./format.ts";
+
+/**
+ * Returns the most agents that the run had at the start of any interval of its series, or at its end. `agents.planned`
+ * is larger after scaling or a restart, because it counts every agent that ever took part.
+ */
+export function peakAgents({ agents, series }: Pick<Summary, "agents" | "series">): number {
+  let count = series.reduce((rest, { joined = 0 }) => rest - joined, agents.planned);
+  let peak = count;
+  for (const { joined = 0, left = 0, lost = 0 } of series) {
+    count += joined - left - lost;
+    peak = Math.max(peak, count);
+  }
+  return peak;
+}
+
+/** Returns `3 agents`, or `up to 8 agents at once, 14 in all` if agents were replaced. */
+export function agentCountText(summary: Summary): string {
+  const { planned } = summary.agents;
+  const peak = peakAgents(summary);
+  return peak === planned ? counted(planned, "agent") : `up to ${counted(peak, "agent")} at once, ${planned} in all`;
+}
+
+/** Returns what follows a count of all agents that took part, which is nothing unless agents were replaced. */
+export function peakNote(summary: Summary): string {
+  const peak = peakAgents(summary);
+  return peak === summary.agents.planned ? "" : ` (up to ${peak} at once)`;
+}
+
+/** Counts the agents in `some` entries of a summary's `list`. A full list may have left out more of them. */
+export function listedAgentsText(list: readonly { agent: string }[], some = list): string {
+  const text = counted(new Set(some.map(({ agent }) => agent)).size, "agent");
+  return list.length < MAX_REFUSALS ? text : `at least ${text}`;
+}
