@@ -12,7 +12,7 @@ import {
   type Snapshot,
 } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import { MAX_ORIGINS, ORIGINS } from "../../metrics/series/series.ts";
+import { MAX_ORIGINS, MAX_UNSET_VARIABLES, ORIGINS, UNSET_VARIABLES } from "../../metrics/series/series.ts";
 import { quantile } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
@@ -126,6 +126,7 @@ export function summarise(
     endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
     ...plannedOf(plan, merged),
+    ...unsetVariablesOf(merged),
     ...((!isFinal(clock) || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
     ...(!isFinal(clock) && loadsOf(members, merged)),
@@ -163,6 +164,11 @@ function breakdownOf(merged: Merged): Pick<Summary, "steps" | "delivery" | "chec
     ...checksByGroupOf(merged),
     ...groupsOf(merged),
   };
+}
+
+function unsetVariablesOf({ readings }: Merged): Pick<Summary, "unsetVariables"> {
+  const names = [...readings.tableOf(UNSET_VARIABLES).by("name").keys()].sort().slice(0, MAX_UNSET_VARIABLES);
+  return names.length === 0 ? {} : { unsetVariables: names };
 }
 
 function plannedOf(plan: Plan, { readings }: Merged): Pick<Summary, "plannedSeconds" | "targets"> {
