@@ -42,10 +42,11 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
   swarm       Measure what real agents cost while they form a swarm, are idle and run a plan, and judge the run by
-              nginx's log. Each agent gets a network namespace, so this needs root.
+              nginx's log, including its first five seconds against the next ten. Each agent gets a network
+              namespace, so this needs root.
               --agents 6  --rate (60 for each agent)  --seconds 45  --idle 20 (seconds; 0 skips it)
               --kill N and --join N kill and add agents during the run, and --files gives the plan a table of 1 MB.
-              --delay SECONDS gives a small machine time to start all load threads before the run.
+              --delay SECONDS is the plan's start.delay.
               --first N starts only N agents at once, and then doubles the swarm until it is whole.
               --per-process N lets N agents share a process, if memory is short.
               --slower N slows time down N times, and --logs DIR keeps the logs and the summary.

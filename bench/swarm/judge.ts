@@ -3,6 +3,7 @@
 import type { Summary } from "../../node/core/summary-type.ts";
 import { twice } from "../../test/chaos/figures.ts";
 import type { Hit } from "../../test/chaos/nginx-log.ts";
+import { mean } from "./cost.ts";
 
 const HIGH = 1.05;
 const LOW = 0.97;
@@ -10,6 +11,9 @@ const LOW = 0.97;
 const MAX_LOW_SECONDS = 4;
 /** Takeover is over when no arrival is missing for this long. */
 const WHOLE_MS = 1000;
+/** The rate of the first seconds is compared with that of the following ones. */
+const FIRST_SECONDS = 5;
+const NEXT_SECONDS = 10;
 
 export interface Planned {
   readonly rate: number;
@@ -39,10 +43,19 @@ export function judge(hits: readonly Hit[], summary: Summary, planned: Planned):
   const unreported = hits.length - summary.requests.total;
   const agrees = unreported >= 0 && unreported <= (killedAtMs === null ? 0 : lost) && scheduled === rate * seconds;
   const takeover = killedAtMs === null ? null : takeoverMs(hits, startMs, rate, killedAtMs);
+  const start = startRatio(ratios, planned);
   const senders = new Set(hits.map(({ from }) => from)).size;
   return {
     lines: [
       ["first request", `${((hits[0]!.atMs - publishedAtMs) / 1000).toFixed(1)} s after publish was started`],
+      ...(start === null
+        ? []
+        : [
+            [
+              "start",
+              `${(100 * start).toFixed(1)} % in the first ${FIRST_SECONDS} s, against the next ${NEXT_SECONDS} s`,
+            ] as const,
+          ]),
       ...(takeover === null ? [] : [["takeover", `${(takeover / 1000).toFixed(1)} s`] as const]),
       [
         "each second",
@@ -64,9 +77,16 @@ export function judge(hits: readonly Hit[], summary: Summary, planned: Planned):
       ...(repeated > 0 ? ["requests were sent twice"] : []),
       ...(high > 0 ? ["the rate was exceeded"] : []),
       ...(low > (killedAtMs === null ? 0 : MAX_LOW_SECONDS) ? ["too many seconds were low"] : []),
+      ...(start !== null && start < LOW ? ["the start was slow"] : []),
       ...(agrees ? [] : ["the summary disagrees with nginx's log"]),
     ],
   };
+}
+
+/** Returns null if the run is too short for the comparison, or has kills. */
+function startRatio(ratios: readonly number[], { seconds, killedAtMs }: Planned): number | null {
+  if (seconds < FIRST_SECONDS + NEXT_SECONDS || killedAtMs !== null) return null;
+  return mean(ratios.slice(0, FIRST_SECONDS)) / mean(ratios.slice(FIRST_SECONDS, FIRST_SECONDS + NEXT_SECONDS));
 }
 
 /** Returns the time from the kills to the due time of the last arrival that they cost. */
