@@ -15,7 +15,6 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { TargetGuard } from "../engine/base/guard.ts";
-import { dialledHostsOf } from "../engine/base/network.ts";
 import { NO_INPUTS } from "../engine/base/resources.ts";
 import { LoadEngine } from "../engine/engine.ts";
 import type { Measured } from "../engine/recording/report.ts";
@@ -62,6 +61,7 @@ import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import { survivingRun } from "./surviving-run.ts";
+import { refusedTargets } from "./target-check.ts";
 import { ownVersion } from "./version.ts";
 import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
@@ -252,12 +252,19 @@ export class Agent {
   /**
    * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
    * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
-   * and a NoQuorumError if the run would be new and no quorum responds.
+   * and a NoQuorumError if the run would be new and no quorum responds. `origins` are those that a script is known
+   * to use, for which it throws TARGET_REFUSED.
    */
-  async publish(text: string, key: string | null, permit: string | null = null): Promise<Published> {
+  async publish(
+    text: string,
+    key: string | null,
+    permit: string | null = null,
+    origins: readonly string[] = [],
+  ): Promise<Published> {
     const parsed = await readPlan(text);
     if (!parsed.ok) return parsed;
-    const faults = [...notRunnable(parsed.plan), ...this.#forbidden(parsed.plan)];
+    const refused = await refusedTargets(parsed.plan, origins, this.#guard, this.#config.zone);
+    const faults = [...notRunnable(parsed.plan), ...refused];
     if (faults.length > 0) return { ok: false, faults };
     const { level, features } = requiredLevel(parsed.plan);
     if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
@@ -678,19 +685,6 @@ export class Agent {
       );
     else this.log.info(event, event.type);
     for (const listener of this.#listeners) listener(event);
-  }
-
-  /**
-   * Returns an error for each target address that the guard forbids. Host names are checked later, on every connection.
-   */
-  #forbidden(plan: Plan): PlanDiagnostic[] {
-    const targets = plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url];
-    return [...new Set(dialledHostsOf({ ...plan, targets }))].flatMap((host) => {
-      const refusal = this.#guard.refusalOfHost(host);
-      if (refusal === null) return [];
-      const message = `${refusal.message}; start the agents with --allow-target to send load to other machines`;
-      return [{ path: "target", line: 1, column: 1, message }];
-    });
   }
 
   /** Returns a warning if the members' load threads cannot hold the plan's VUs. A plan that waits for agents has none. */

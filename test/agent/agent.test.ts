@@ -33,3 +33,11 @@ describe("publishing a plan", () => {
     });
   }
 });
+
+it("a host name whose address the agent does not allow is refused before the start", async (t) => {
+  const agent = await Agent.start(checkConfig(configOf({ allowTargets: ["127.0.0.2"] })), "");
+  t.after(() => agent.close());
+  const result = await agent.publish(PLAN.replace("127.0.0.1", "localhost"), null);
+  assert.match(result.faults[0].message, /^localhost is \S+, which this agent does not allow; .*--allow-target/);
+  assert.deepEqual(agent.runs(), []);
+});

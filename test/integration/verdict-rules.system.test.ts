@@ -89,7 +89,7 @@ const ROWS = {
   },
   "no request sent": {
     test: { does: "idle" },
-    all: [0, /^PASSED: .*no request was sent/],
+    all: [0, /^INCOMPLETE: no request was sent/],
     plan: REFUSED,
   },
   "code that always throws": {

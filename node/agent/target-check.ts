@@ -1,0 +1,61 @@
+// Finds the hosts of a plan that this agent's guard refuses, so that a run which could not send is never started.
+
+import { isIP } from "node:net";
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
+import { LoadswarmError } from "../common/errors.ts";
+import type { TargetGuard } from "../engine/base/guard.ts";
+import { dialledHostsOf } from "../engine/base/network.ts";
+import { RequestError } from "../engine/base/outcome.ts";
+import { proxyAddressFor } from "../engine/base/proxy-choice.ts";
+import type { Plan } from "../plan/types.ts";
+
+/** A name server gets this long. With more, a silent one would delay every start. Each connection is checked anyway. */
+const LOOKUP_TIMEOUT_MS = 1000;
+
+const ADVICE =
+  "start the agents with --allow-target to send load to other machines " +
+  "(in Kubernetes, give that flag to `loadswarm up`, or set the chart's allowTargets)";
+
+/**
+ * Returns an error for each refused host of the plan. A name that does not resolve is left to fail in the run.
+ * @throws LoadswarmError TARGET_REFUSED for one of the `origins`, which a script is known to use and its plan lacks
+ */
+export async function refusedTargets(
+  plan: Plan,
+  origins: readonly string[],
+  guard: TargetGuard,
+  zone: string,
+): Promise<PlanDiagnostic[]> {
+  // A name may have other addresses in other zones, so an agent that will send nothing cannot judge it.
+  const checksNames = plan.zones === undefined || plan.zones.some(({ name }) => name === zone);
+  const refusalsOf = async (targets: readonly string[]): Promise<string[]> => {
+    const all = targets.flatMap((target) => {
+      const [host, ...proxies] = dialledHostsOf({ ...plan, targets: [target] });
+      const isProxied = proxyAddressFor(plan, new URL(target)) !== null;
+      return [[host!, isProxied] as const, ...proxies.map((proxy) => [proxy, false] as const)];
+    });
+    // A script has no targets, but may have a proxy.
+    const ofProxy = dialledHostsOf({ ...plan, targets: [] }).map((proxy) => [proxy, false] as const);
+    const refusals = [...new Map([...all, ...ofProxy])].map(async ([host, isProxied]) => {
+      const isSettled = !checksNames || isIP(host) !== 0 || guard.listsName(host);
+      return isSettled ? guard.refusalOfHost(host)?.message : refusalOfName(host, isProxied, guard);
+    });
+    return (await Promise.all(refusals)).filter((message) => message !== undefined);
+  };
+  const ofScript = origins.length === 0 ? [] : await refusalsOf(origins);
+  if (ofScript.length > 0)
+    throw new LoadswarmError("TARGET_REFUSED", ofScript.join("; "), `Nothing was started; ${ADVICE}.`);
+  const ofPlan = await refusalsOf(plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url]);
+  return ofPlan.map((message) => ({ path: "target", line: 1, column: 1, message: `${message}; ${ADVICE}` }));
+}
+
+async function refusalOfName(host: string, isProxied: boolean, guard: TargetGuard): Promise<string | undefined> {
+  const { promise, resolve } = Promise.withResolvers<Error | null>();
+  const timer = setTimeout(resolve, LOOKUP_TIMEOUT_MS, null);
+  if (isProxied) guard.checkProxied(host, resolve);
+  else guard.lookup(host, {}, resolve);
+  const error = await promise;
+  clearTimeout(timer);
+  if (!(error instanceof RequestError) || error.kind !== "blocked") return undefined;
+  return error.message.startsWith(`${host} `) ? error.message : `${host}: ${error.message}`;
+}
