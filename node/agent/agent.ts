@@ -5,7 +5,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
-import { unpacked } from "../common/packed-json.ts";
 import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
@@ -177,7 +176,7 @@ export class Agent {
       clock: this.#clock,
       network,
       log,
-      assign: (assignment) => this.#assign(assignment),
+      assign: (assignment) => this.#whenComplete(assignment.run, () => this.#assign(assignment)),
       lease: (untilMs, shareKeptSinceMs) => {
         this.#engine.setLease(untilMs, shareKeptSinceMs);
         quorumWarning.setLease(untilMs);
@@ -383,10 +382,9 @@ export class Agent {
   }
 
   /** Returns the JSON text that a run's setup returned, or null. Throws RUN_UNKNOWN. */
-  setupData(run: string): string | null {
-    const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) throw this.#unknownRun(run);
-    return unpacked(record.control.setup?.result?.data ?? null);
+  async setupData(run: string): Promise<string | null> {
+    if (this.#shell.machine.runs.get(run) === undefined) throw this.#unknownRun(run);
+    return (await this.support()).setupResults.read(run);
   }
 
   /** Returns the summary of a run, which is gathered from the whole swarm or read from its history. Throws RUN_UNKNOWN. */
@@ -601,6 +599,12 @@ export class Agent {
       startsCold: true,
       level: PROTOCOL_LEVEL,
     };
+  }
+
+  /** The result of a run's setup may still be on its way to this agent. */
+  #whenComplete(run: string, action: () => void): void {
+    if (this.#support?.preparations.has(run) === true) this.#support.setupResults.whenHeld(run, action);
+    else action();
   }
 
   #assign(assignment: Assignment): void {

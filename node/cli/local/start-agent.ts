@@ -53,7 +53,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     },
     summary: (run) => agent.summary(run),
     logs: (run, after) => agent.logs(run, after),
-    setupData: async (run) => agent.setupData(run),
+    setupData: (run) => agent.setupData(run),
     samples: (run) => ({ members: async () => agent.members(), read: (...which) => agent.samples.read(run, ...which) }),
     messages: (run) => ({
       members: async () => agent.members(),
