@@ -4,6 +4,7 @@ import type { KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
+import { commandText, type SwarmAddress } from "./command-text.ts";
 import { type Directory, type Endpoint, endpointAt } from "./endpoint.ts";
 
 /** The client refreshes its list of agents at this interval. */
@@ -19,6 +20,8 @@ const MAX_KNOWN = 64;
 const MAX_UNAVAILABLE = 3;
 
 export interface FailoverOptions {
+  /** Hints name the swarm as the user did. */
+  readonly address?: SwarmAddress;
   /** The token goes only to the origins that the user named, because any member can advertise any address. */
   readonly token?: string | null;
   /** The client gives up when no known agent has responded for this long. */
@@ -34,6 +37,7 @@ export class FailoverClient {
   failures = 0;
   /** This is true from such an attempt until an agent serves a request. */
   isOutOfReach = false;
+  readonly address: SwarmAddress;
   readonly #giveUpMs: number;
   readonly #options: FailoverOptions;
   readonly #openDirectory: (() => Promise<Directory>) | null;
@@ -54,6 +58,7 @@ export class FailoverClient {
     this.#known = typeof agents === "function" ? [] : [...agents];
     this.#giveUpMs = options.giveUpMs ?? 30_000;
     this.#options = options;
+    this.address = options.address ?? { to: this.#known.join(","), context: null };
   }
 
   /** Returns the origin or the name of the agent that the client currently uses. */
@@ -87,7 +92,7 @@ export class FailoverClient {
         throw new LoadswarmError(
           "UNREACHABLE",
           message,
-          "The run may still be active. To reconnect: loadswarm watch --to URL",
+          `The run may still be active. To reconnect: ${commandText("watch", this.address)}`,
           error,
         );
       }

@@ -7,12 +7,13 @@ export class PlanError extends LoadswarmError {
   readonly file: string;
   readonly faults: readonly PlanDiagnostic[];
 
-  constructor(file: string, faults: readonly PlanDiagnostic[], cause?: unknown) {
+  /** `refusal` is given if the plan is valid, and a swarm does not run it. */
+  constructor(file: string, faults: readonly PlanDiagnostic[], cause?: unknown, refusal?: { readonly hint: string }) {
     const count = countOf(faults) === 1 ? "1 error" : `${countOf(faults)} errors`;
     super(
       "PLAN_INVALID",
-      `${file} has ${count}`,
-      `Nothing was started. Check again with: loadswarm validate ${file}`,
+      refusal === undefined ? `${file} has ${count}` : `the swarm refuses ${file}`,
+      refusal?.hint ?? `Nothing was started. Check again with: loadswarm validate ${file}`,
       cause,
     );
     this.file = file;

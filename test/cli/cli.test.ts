@@ -250,7 +250,7 @@ test("plan errors from an agent are printed like local ones", async (t) => {
   agent.override = { status: 422, body: { error: "the plan has errors", faults } };
   const { code, err } = await runCli(["publish", plan, "--to", agent.url]);
   assert.equal(code, 104);
-  assert.match(err, /plan\.yaml:2:9 target: is not allowed\\u001b\[2J\nloadswarm: .*plan\.yaml has 1 error/);
+  assert.match(err, /plan\.yaml:2:9 target: is not allowed\\u001b\[2J\nloadswarm: the swarm refuses .*plan\.yaml\n/);
 });
 
 const ODD: [name: string, status: number, body: unknown, code: number, err: RegExp][] = [

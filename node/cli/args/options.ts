@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { remedyText } from "../../client/command-text.ts";
 import { FlagError, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
@@ -93,6 +94,14 @@ export function variableOf(name: string): string {
   return `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
+/** A swarm that refuses a target names --allow-target, which users then add to the command that has --to. */
+export function allowTargetHint(argv: readonly string[]): string {
+  const options = { to: { type: "string" }, "kube-context": { type: "string" } } as const;
+  const { to = "", "kube-context": context } = parseArgs({ args: [...argv], options, strict: false }).values;
+  const address = { to: String(to), context: context === undefined ? null : String(context) };
+  return `The agents get --allow-target when they start. ${remedyText("target", address)}`;
+}
+
 function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly string[]) {
   const byName = new Map(specs.map((spec) => [spec.name, spec]));
   const options = Object.fromEntries(
@@ -118,7 +127,8 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       const near = nearest(token.name, byName.keys());
       const ours = ELSEWHERE.get(token.rawName);
       const meant = ours !== undefined && byName.has(ours) ? ours : near;
-      const hint = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
+      const usual = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
+      const hint = token.name === "allow-target" && byName.has("to") ? allowTargetHint(argv) : usual;
       throw new FlagError(token.rawName, `unknown option ${token.rawName} for ${command}`, hint, { isUnknown: true });
     }
     const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));

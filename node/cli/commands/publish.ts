@@ -1,6 +1,7 @@
 // `loadswarm publish` sends a plan, a script or a URL to one agent of a swarm and follows the run.
 
 import { fetchMembers } from "../../client/client.ts";
+import { commandText } from "../../client/command-text.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -47,7 +48,7 @@ export async function command(
       throw new LoadswarmError(
         "USAGE",
         "--detach returns before there is a summary to write",
-        "Write it later: loadswarm watch RUN --json FILE",
+        `Write it later: ${commandText("watch RUN", clientOf(values, io).address, "--json FILE")}`,
       );
     }
     warnIfUnfollowed(plan, io);

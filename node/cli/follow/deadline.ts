@@ -17,7 +17,11 @@ const NOTE_EVERY_TICKS = 30;
 
 export class OverdueError extends LoadswarmError {
   constructor(awaited: string) {
-    super("UNREACHABLE", `gave up waiting for ${awaited}`, "Check the agents with `loadswarm status`.");
+    super(
+      "UNREACHABLE",
+      `gave up waiting for ${awaited}`,
+      "Check the agents with `loadswarm status` and the same --to and --kube-context.",
+    );
   }
 }
 

@@ -1,5 +1,6 @@
 // Follows a local or remote run until it ends, showing its progress and then writing its summary.
 
+import { commandText, type SwarmAddress } from "../../client/command-text.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
@@ -30,6 +31,8 @@ export interface RunSource {
   readonly run: string;
   /** This is the name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;
+  /** A run in this process has none. */
+  readonly address?: SwarmAddress;
   summary(): Promise<Summary>;
   /** Returns the lines that the run has logged after a position. */
   logs?(after: number): Promise<LogPage>;
@@ -123,7 +126,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     } catch (error) {
       await companion?.end?.(null);
       if (known === null) throw error;
-      const lost = asLost(source.run, error);
+      const lost = asLost(source, error);
       await write(asPartial(known), EXIT.unreachable).catch((failure: LoadswarmError) => {
         throw new LoadswarmError(failure.code, `${(lost as Error).message}; ${failure.message}`, failure.hint, failure);
       });
@@ -155,15 +158,19 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
 }
 
 /** Explains why a known run can no longer be followed. Agents that came back without it are as gone as silent ones. */
-function asLost(run: string, error: unknown): unknown {
+function asLost(source: RunSource, error: unknown): unknown {
   if (!(error instanceof LoadswarmError)) return error;
   const isForgotten = error.code === "RUN_UNKNOWN";
   const why = isForgotten ? "the agents that respond no longer know it" : error.message;
   const next = isForgotten
     ? "Agents lose their runs when all of them restart. Publish the plan again."
-    : `If any agent is left, the run may still be active: loadswarm watch ${printable(run)} --to URL`;
+    : `If any agent is left, the run may still be active: ${watchText(source)}`;
   const hint = `The last known summary was written, marked as partial. ${next}`;
-  return new LoadswarmError("UNREACHABLE", `lost run ${printable(run)} before its end: ${why}`, hint, error);
+  return new LoadswarmError("UNREACHABLE", `lost run ${printable(source.run)} before its end: ${why}`, hint, error);
+}
+
+function watchText({ run, address }: RunSource): string {
+  return printable(address === undefined ? `loadswarm watch ${run}` : commandText(`watch ${run}`, address));
 }
 
 /** Returns the time until the next poll. A large summary is fetched less often, except near the planned end. */
@@ -219,7 +226,7 @@ async function untilEnded(
   else if (interrupts.shouldStop || source.isOutOfReach?.()) {
     const why = interrupts.shouldStop ? ", because no agent confirmed the stop" : "";
     progress.note(`exiting; run ${run} may still be running${why}`);
-  } else progress.note(`detached; run ${run} continues; to follow it again: loadswarm watch ${run}`);
+  } else progress.note(`detached; run ${run} continues; to follow it again: ${watchText(source)}`);
   return null;
 }
 

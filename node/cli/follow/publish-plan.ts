@@ -9,6 +9,7 @@ import {
   RefusedError,
   type RunEntry,
 } from "../../client/client.ts";
+import { remedyText, type SwarmAddress } from "../../client/command-text.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { permitFor } from "../../client/permit.ts";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -16,6 +17,7 @@ import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { PlanError } from "../../loader/plan-error.ts";
+import { secretNames } from "../../plan/secret-names.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
 /** A publication is repeated only for as long as a swarm waits before it starts a run. */
@@ -53,7 +55,7 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   const failuresBefore = client.failures;
   // A permit has a key in it.
   const ownKey = permit === null ? newJoinKey() : null;
-  const response = await post(caller, { ...publication, key: key ?? ownKey }, permit);
+  const response = await post(caller, { ...publication, key: key ?? ownKey }, permit, client.address);
   if (typeof response.run !== "string") {
     const message = `the server at ${client.current} is not an agent`;
     throw new LoadswarmError("UNREACHABLE", message, "Give the URL of an agent with --to URL.");
@@ -86,6 +88,7 @@ async function post(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   { file, plan, key }: Publication,
   permit: string | null,
+  address: SwarmAddress,
 ): Promise<PublishResponse> {
   const headers = {
     "content-type": "application/json",
@@ -98,7 +101,19 @@ async function post(
     const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document, ...limit });
     return response as unknown as PublishResponse;
   } catch (error) {
-    if (error instanceof RefusedError && error.faults.length > 0) throw new PlanError(file, error.faults, error);
-    throw error;
+    if (!(error instanceof RefusedError) || error.faults.length === 0) throw error;
+    throw new PlanError(file, error.faults, error, { hint: refusalHint(plan, error, address) });
   }
+}
+
+/** The command has already validated the plan, so the faults lie in what the agents allow or have. */
+function refusalHint({ plan }: LoadedPlan, { faults }: RefusedError, address: SwarmAddress): string {
+  const hints = ["Nothing was started."];
+  if (faults.some(({ path }) => path === "target")) hints.push(remedyText("target", address));
+  // An agent that cannot run a plan at all names no key of it.
+  if (faults.some(({ path }) => path === "")) {
+    if (plan.hasCode) hints.push(remedyText(plan.program === "python" ? "python" : "script", address));
+    if (secretNames(plan).length > 0) hints.push(remedyText("secret", address));
+  }
+  return hints.join(" ");
 }

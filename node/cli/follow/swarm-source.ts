@@ -10,6 +10,7 @@ import {
   runPath,
   UnavailableError,
 } from "../../client/client.ts";
+import { commandText } from "../../client/command-text.ts";
 import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -36,7 +37,7 @@ export function clientOf(values: ClientValues, io: Io, options: FailoverOptions 
   }
   const open = async () =>
     (await import("../../client/kubernetes/pod-directory.ts")).podDirectory(address, context, token, io);
-  return new FailoverClient(open, options);
+  return new FailoverClient(open, { ...options, address: { to: address, context } });
 }
 
 /** Creates a client that notifies the user when it fails over to another agent, or finds none. */
@@ -69,6 +70,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       }
     },
     plan,
+    address: client.address,
     samples: {
       members: async () => (await fetchMembers(askAny)).members,
       async read(member, after, isOver) {
@@ -106,7 +108,8 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
 export async function latestRun(client: FailoverClient, withStored = false): Promise<RunEntry> {
   const [latest] = await fetchRuns((request) => client.call(request), withStored);
   if (latest !== undefined) return latest;
-  throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", "Publish one: loadswarm publish PLAN --to URL");
+  const hint = `Publish one: ${commandText("publish PLAN", client.address)}`;
+  throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", hint);
 }
 
 export async function fetchZones(client: ReturnType<typeof clientOf>): Promise<string[]> {

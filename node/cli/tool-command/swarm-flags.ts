@@ -6,7 +6,7 @@ import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, ZONES } from "../../loader/options
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { AGENTS, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
-import { resolveOptions } from "../args/options.ts";
+import { allowTargetHint, resolveOptions } from "../args/options.ts";
 import { PUSH } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 
@@ -60,7 +60,8 @@ export async function takeSwarmFlags(
   if (misplaced !== undefined && command === "run")
     throw new LoadswarmError("USAGE", `--${misplaced} needs --to`, "Leave it out to run the test on this machine.");
   if (misplaced !== undefined) {
-    const hint = "The agents of a swarm get such settings when they start. Leave the flag out.";
+    const usual = "The agents of a swarm get such settings when they start. Leave the flag out.";
+    const hint = misplaced === "allow-target" ? allowTargetHint(ours) : usual;
     throw new LoadswarmError("USAGE", `--${misplaced} cannot be used with --to`, hint);
   }
   // A variable such as LOADSWARM_RATE must not change what the tool's own options say.
