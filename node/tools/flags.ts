@@ -4,4 +4,4 @@
 export { ARTILLERY_OPTIONS } from "./artillery/flags.ts";
 export { NO_CONNECTION_REUSE, SCRIPT_OPTIONS } from "./k6/flags.ts";
 export { OPTIONS as K6_OPTIONS } from "./k6/plan/option-table.ts";
-export { INCLUDE } from "./locust/flags.ts";
+export { INCLUDE, MASTER_KIND } from "./locust/flags.ts";

@@ -1,6 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
-import { ARTILLERY_OPTIONS, INCLUDE, K6_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
+import { ARTILLERY_OPTIONS, INCLUDE, K6_OPTIONS, MASTER_KIND, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
 export const LOAD = [
@@ -110,6 +110,7 @@ export const INPUTS = [
   MAX_FILES_SIZE,
   PYTHON,
   INCLUDE,
+  MASTER_KIND,
   ...ARTILLERY_OPTIONS,
 ] as const;
 

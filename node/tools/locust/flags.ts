@@ -8,3 +8,10 @@ export const INCLUDE = flag(
   "GLOB",
   "also give the agents these files, which the tasks of a locustfile read; may be repeated",
 );
+
+export const MASTER_KIND = flag(
+  "master-kind",
+  "string",
+  "KIND",
+  "what a locustfile expects of its master: events, runners or data (default: what its source shows)",
+);

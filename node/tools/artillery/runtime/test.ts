@@ -4,6 +4,7 @@ import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
 import { describeRefusal } from "../../../engine/base/guard.ts";
 import { type Network, networkOf } from "../../../engine/base/network.ts";
 import { type RunResources, agentVariables } from "../../../engine/base/resources.ts";
+import { UnsetVariables, watchUnset } from "../../../engine/javascript/unset-variables.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
@@ -30,6 +31,7 @@ export interface Test {
   readonly bundle: Bundle;
   readonly processor: Processor;
   readonly env: Record<string, string>;
+  readonly unsetVariables: UnsetVariables;
   readonly files: Files;
 }
 
@@ -38,8 +40,10 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
   const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
   const files = { read, list: () => Object.keys(resources.files) };
-  const env = { ...plan.script!.env, ...agentVariables(resources) };
-  return { bundle, env, files, processor: new Processor(bundle.processor, { env, files, log: resources.log, fetch }) };
+  const unsetVariables = new UnsetVariables();
+  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => unsetVariables.note(name));
+  const processor = new Processor(bundle.processor, { env, files, log: resources.log, fetch });
+  return { bundle, env, unsetVariables, files, processor };
 }
 
 /** The requests of one step. It also records the results of their expectations. */
@@ -82,6 +86,7 @@ export class Scope {
   constructor(test: Test, plan: Plan, context: SessionContext, phase: string | null, skipsThinking: boolean) {
     const resources = (this.resources = context.resources!);
     this.test = test;
+    test.unsetVariables.recordIn(context.arena.series);
     const config = (this.config = this.test.bundle.config);
     this.plan = plan;
     this.context = { ...context, targets: new AnyTarget(context.arena.series) };

@@ -11,7 +11,7 @@ import { findPython } from "../../../engine/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import { ENV, PYTHON } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
-import { INCLUDE } from "../flags.ts";
+import { INCLUDE, MASTER_KIND } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
 import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
 import { LocustMain, type Started } from "./locust-main.ts";
@@ -20,7 +20,7 @@ import { MaxWait } from "./max-wait.ts";
 import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
-const OUR_FLAGS: readonly OptionSpec[] = [...SWARM_FLAGS, PYTHON, INCLUDE, ENV];
+const OUR_FLAGS: readonly OptionSpec[] = [...SWARM_FLAGS, PYTHON, INCLUDE, MASTER_KIND, ENV];
 
 export async function command(argv: readonly string[], io: Io): Promise<number> {
   // A worker would wait for its master before Locust has read all options.
@@ -71,7 +71,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
     quitting: isOneProcess,
     env: variablesOf(values, {}),
   };
-  const load = async () => loadedOf(inspection, settings, { ...values, "min-agents": minAgents });
+  const load = async () => loadedOf(inspection, settings, { ...values, "min-agents": minAgents }, given.env);
   const source = relative(".", inspection.locustfiles[0]!);
   if (values["dry-run"]) return launch(destination, source, {}, given, { load });
   checkOutputs(options, inspection.files, given);

@@ -50,6 +50,10 @@ export async function followAsMaster<L extends LoadedLocustfile>(
   // `run` and `publish` have their own reports and exit codes, so there only a file that needs a master gets one.
   const isWanted = options.locustReporter !== undefined || given.master?.kind !== "events";
   const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? { loaded: given, job: null };
+  if (job !== null && job.kind !== "events")
+    io.stderr.write(
+      `the locustfile runs with a master of the kind ${job.kind}, for ${given.master!.names.join(", ")}\n`,
+    );
   if (options.locustReporter !== undefined) options.locustReporter.master = job;
   if (options.locustReporter !== undefined || job === null) return { loaded, ...(await follower(options, io)) };
   const settings = { ...settingsOf(loaded.plan), files: loaded.master!.locustfiles, pythonPath: [] };

@@ -12,7 +12,7 @@ import { matching, planNameOf, planOf } from "../loader/plan.ts";
 import type { Options } from "./flags.ts";
 
 /** @throws LoadswarmError USAGE without a host; PlanError */
-export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues): Loaded {
+export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues, shell?: Io["env"]): Loaded {
   const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
   const document = { name: planNameOf(inspection.locustfiles[0]!), locust, ...zones };
   const minAgents = values["min-agents"] ?? null;
@@ -22,6 +22,8 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
     cwd,
     included: matching(values.include ?? [], cwd),
     hostFlag: "--host",
+    shell,
+    masterKind: values["master-kind"],
     maxFilesBytes: values["max-files-size"] ?? undefined,
   });
   return { ...loaded, kind: "locust", hasCode: true };

@@ -38,7 +38,9 @@ export interface Inspection {
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;
-  /** This is null if the files use none of the names of a distributed Locust. */
+  /** The files read the variables with these names, and maybe those whose names begin with these prefixes. */
+  readonly variables: { readonly names: readonly string[]; readonly prefixes: readonly string[] };
+  /** This is null if the files use nothing of a distributed Locust. */
   readonly master: { readonly kind: MasterKind; readonly names: readonly string[] } | null;
 }
 

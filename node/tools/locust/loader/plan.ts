@@ -3,9 +3,13 @@
 import { globSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
+import type { Variables } from "../../../engine/base/find-python.ts";
 import { checkSizes, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { picked, systemVariables } from "../../../loader/options/environment.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
+import { MASTER_KINDS } from "../plan/types.ts";
+import { mayTravel, REPLACEABLE } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 
@@ -25,6 +29,10 @@ export interface Draft {
   /** The flag with which the user gives a host. */
   readonly hostFlag: string;
   readonly maxFilesBytes?: number | undefined;
+  /** The variables of the user. A file that an agent loads has none. */
+  readonly shell?: Variables | undefined;
+  /** The value of `--master-kind`. */
+  readonly masterKind?: string | null | undefined;
 }
 
 /** Returns the file itself, or all files below a folder. */
@@ -46,7 +54,8 @@ export function matching(patterns: readonly string[], folder: string): string[] 
 
 /** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
 export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
-  const { locustfiles, pythonPath, classes, shape, master } = inspection;
+  const { locustfiles, pythonPath, classes, shape } = inspection;
+  const master = masterOf(inspection, draft.masterKind ?? null);
   const { cwd, maxFilesBytes } = draft;
   const { include: _found, master: _decidedLater, ...written } = draft.document.locust;
   const targets = targetsOf(classes, written.host, draft.hostFlag);
@@ -60,6 +69,7 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
   const nameOf = (path: string): string => relative(root, path).replaceAll(sep, "/") || ".";
   const locust = {
     ...written,
+    ...(draft.shell && withVariables(inspection, draft.shell, written)),
     file: locustfiles.map(nameOf),
     cwd: nameOf(cwd),
     ...(pythonPath.length > 0 && { pythonPath: pythonPath.map(nameOf) }),
@@ -71,6 +81,23 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
   const { document: text, blobs } = withBlobs(JSON.stringify(document), Object.fromEntries(contents), maxFilesBytes);
   const parsed = parseOrThrow(text, relative(".", locustfiles[0]!), null);
   return { ...parsed, files: paths, blobs, ...(master && { master: { ...master, locustfiles } }) };
+}
+
+/** @throws LoadswarmError USAGE */
+function masterOf({ master }: Inspection, chosen: string | null): Inspection["master"] {
+  if (chosen === null) return master;
+  const kind = MASTER_KINDS.find((each) => each === chosen);
+  if (kind !== undefined) return { kind, names: [`--master-kind ${kind}`] };
+  throw new LoadswarmError("USAGE", `--master-kind cannot be ${chosen}`, `Give one of ${MASTER_KINDS.join(", ")}.`);
+}
+
+/** Adds the user's values of the variables that the files read, and that --env does not set. */
+function withVariables({ variables }: Inspection, shell: Variables, { env = {} }: Written): Written {
+  const matched = Object.keys(shell).filter((name) => variables.prefixes.some((prefix) => name.startsWith(prefix)));
+  const read = [...new Set([...variables.names, ...matched])].sort();
+  const names = read.filter((name) => mayTravel(name) && !Object.hasOwn(env, name));
+  if (names.length === 0) return {};
+  return { env: { ...picked(systemVariables(shell), names), ...env, [REPLACEABLE]: names.join(" ") } };
 }
 
 /** Returns the warning for a run that no command follows, or null if the file needs no master. */

@@ -60,6 +60,8 @@ export const read: Reader = async (input, context) => {
     included,
     hostFlag: "--target",
     maxFilesBytes,
+    shell: origin === "user" ? context.env : undefined,
+    masterKind: options["master-kind"],
   });
   const unfollowed = origin === "user" ? null : noMasterWarning(loaded);
   if (unfollowed !== null) context.warn(unfollowed);

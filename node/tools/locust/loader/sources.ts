@@ -1,14 +1,14 @@
 // Says how a locustfile, and a plan that runs one, are recognised and read.
 
 import type { Source } from "../../../loader/source.ts";
-import { INCLUDE } from "../flags.ts";
+import { INCLUDE, MASTER_KIND } from "../flags.ts";
 import { isForLocust } from "./detect.ts";
 
 export const sources: readonly Source[] = [
   {
     kind: "locust",
     noun: () => "a locustfile",
-    options: [INCLUDE],
+    options: [INCLUDE, MASTER_KIND],
     recognises: isForLocust,
     // The file's own clients read the variables where they run.
     proxiesIn: () => ({}),

@@ -13,7 +13,7 @@ export function settingsOf(plan: LocustPlan): LocustSettings {
 }
 
 /**
- * What a locustfile expects of a master, by the names that it uses (runtime/python/loadswarm_locust/distributed.py).
+ * What a locustfile expects of a master, by what it uses of Locust (runtime/python/loadswarm_locust/distributed.py).
  * - `events`: it listens to the start and the end of the test, and may have been written for one process.
  * - `runners`: it tells a master from a worker.
  * - `data`: it also divides something among the workers, so the master numbers them and deals them their users.

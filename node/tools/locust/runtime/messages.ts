@@ -29,6 +29,8 @@ export interface Batch extends ChildBatch {
     timesMs: Floats,
   ])[];
   readonly exceptions: readonly (readonly [fn: string, text: string, place: string, traceback: string, n: number])[];
+  /** The user's code has read these variables, and has not found them. */
+  readonly unset: readonly string[];
   /** These three count iterations, each of which is a task and the wait after it. */
   readonly started: number;
   readonly interrupted: number;

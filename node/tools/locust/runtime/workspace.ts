@@ -9,12 +9,7 @@ import { copyOf } from "../../../engine/child/process.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { LocustSettings } from "../plan/types.ts";
 import { settingsOf, type LocustPlan } from "../plan/types.ts";
-
-/**
- * A worker of Locust has the variables of its machine. These say how that machine reaches the network and whom it
- * trusts, and each Python client follows its own rules for them.
- */
-const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)$/i;
+import { NETWORK_VARIABLE, withOwn } from "../plan/variables.ts";
 
 export interface Workspace {
   readonly cwd: string;
@@ -38,7 +33,7 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
   const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
   return {
     cwd: join(root, locust.cwd),
-    env: { ...base, ...locust.env },
+    env: { ...base, ...withOwn(locust.env, process.env) },
     settings: { ...locust, files: absolute(locust.files), pythonPath: absolute(locust.pythonPath) },
     shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),
     remove,

@@ -89,6 +89,12 @@ def _(environment, runner, **_rest):
         runner.register_message("page", lambda msg, **_: pages.append(msg.data))
 ${userWith("self.client.get(pages[0])")}`,
 
+  "variables.py": `${HEAD}
+TENANT = os.getenv("TENANT", "default")
+class Settings:
+    worker_count = test_start = 3
+${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ["GIVEN"], os.getenv("late".upper(), "unset")]))
+        self.environment.process_exit_code = Settings.worker_count`)}`,
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),
   "lasting.py": HEAD + userWith('self.client.get(f"/w/{runner.worker_index}/{os.getpid()}")', 0.2),
   "listens.py": `${HEAD}events.test_start.add_listener(lambda **_: None)\n${userWith('self.client.get("/")')}`,
@@ -161,6 +167,17 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
     const detached = await outcome(ours, `${line} --detach`);
     await agents[0].stop("all");
     assert.match(detached.stderr, /uses WorkerRunner, report_to_master, worker_report, but this run has no master/);
+  });
+
+  it("sends the variables that a file reads, and takes none of its own names for Locust's", async (t) => {
+    using target = await startTarget();
+    // The agents run in this process.
+    Object.assign(process.env, { AREA: "agent", GIVEN: "agent" });
+    t.after(() => ["AREA", "GIVEN"].forEach((name) => delete process.env[name]));
+    const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag ${to}`).replace("HOST", target.url);
+    const { code, stderr } = await ours(line, { ...place, env: { TENANT: "blue", AREA: "user", LATE: "user" } });
+    assert.deepEqual([code, target.received], [3, Array(3).fill("GET /blue/agent/flag/unset")], stderr);
+    assert.match(stderr, /\bLATE\b/);
   });
 
   it("gives up after --expect-workers-max-wait with Locust's exit code", async () => {

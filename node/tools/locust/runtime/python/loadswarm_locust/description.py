@@ -6,7 +6,7 @@ import argparse
 from typing import Any
 
 from .distributed import use_of_master
-from .project_files import ProjectFiles
+from .project_files import ProjectFiles, trees_of
 
 
 def as_json(value: Any) -> Any:
@@ -44,6 +44,7 @@ def describe(
         "locustfiles": locustfiles,
         "classes": classes,
         "master": use_of_master(files["files"]),
+        "variables": project.variables.collect(trees_of(files["files"])),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }
 

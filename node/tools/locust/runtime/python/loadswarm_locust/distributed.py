@@ -3,29 +3,40 @@
 from __future__ import annotations
 
 import ast
-import re
 import sys
 from types import ModuleType
 from typing import Any, Iterable, Iterator
 
-#: node/tools/locust/plan/types.ts explains these kinds. A file is of the first kind of which it uses a name.
-NAMES = {
-    "data": {"register_message", "worker_index", "get_worker_index", "worker_count", "options.expect_workers"},
-    "runners": {
-        *("MasterRunner", "WorkerRunner", "LocalRunner", "options.master", "options.worker", "runner.clients"),
-        *("report_to_master", "worker_report", "worker_connect", "heartbeat_sent", "heartbeat_received"),
-        "runner.client_id",
+from .owners import SOURCES, Owners, name_of
+from .project_files import trees_of
+
+CLASSES = {"MasterRunner", "WorkerRunner", "LocalRunner"}
+#: node/tools/locust/plan/types.ts explains these kinds. A file is of the first kind of which it uses something.
+USES = {
+    "data": {
+        "runner": {"register_message", "worker_index", "get_worker_index", "worker_count"},
+        "options": {"expect_workers"},
     },
-    "events": {"test_start", "test_stopping", "test_stop", "events.quitting", "spawning_complete", "hatch_complete"},
+    "runners": {
+        "class": CLASSES,
+        "runner": {"clients", "client_id"},
+        "options": {"master", "worker"},
+        "events": {"report_to_master", "worker_report", "worker_connect", "heartbeat_sent", "heartbeat_received"},
+    },
+    "events": {
+        "events": {"test_start", "test_stopping", "test_stop", "quitting", "spawning_complete", "hatch_complete"},
+    },
 }
-#: Parsing takes long, and most modules of a project have none of the names.
-_ANY_NAME = re.compile("|".join(name.split(".")[-1] for names in NAMES.values() for name in names).encode())
+_NAMES = {name for owners in USES.values() for names in owners.values() for name in names}
 
 
 def use_of_master(files: Iterable[str]) -> dict[str, Any] | None:
-    used = {name for file in {*files, *_plugin_files()} if file.endswith(".py") for name in _names_in(file)}
-    kinds = [{"kind": kind, "names": sorted(used & names)} for kind, names in NAMES.items() if used & names]
-    return kinds[0] if kinds else None
+    # Parsing takes long, and most modules of a project have none of the names.
+    used = set(_uses_in(Owners(trees_of({*files, *_plugin_files()}, [*_NAMES, *SOURCES]))))
+    for kind, owners in USES.items():
+        if names := {name for owner, name in used if name in owners.get(owner, ())}:
+            return {"kind": kind, "names": sorted(names)}
+    return None
 
 
 def _is_from_locust(value: Any) -> bool:
@@ -47,28 +58,18 @@ def _plugin_files() -> Iterator[str]:
             yield str(file)
 
 
-def _names_in(file: str) -> Iterator[str]:
-    """A variable may be called worker_count for any reason, so only classes count without a dot before them."""
-    try:
-        with open(file, "rb") as source:
-            text = source.read()
-        tree = ast.parse(text if _ANY_NAME.search(text) else "")
-    except (OSError, SyntaxError, ValueError):
-        return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Attribute):
-            yield from _spellings(node.value, node.attr)
-        elif isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("getattr", "hasattr") and node.args[1:]:
-            yield from _spellings(node.args[0], str(getattr(node.args[1], "value", "")))
-        elif isinstance(node, ast.Name) and node.id.endswith("Runner"):
-            yield node.id
-        elif isinstance(node, ast.alias) and node.asname:
-            yield node.name
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node.value.endswith("Runner"):
-            yield node.value
-
-
-def _spellings(owner: ast.expr, attribute: str) -> tuple[str, str]:
-    """Returns `master` and `options.master` for `environment.parsed_options.master`."""
-    name = getattr(owner, "attr", None) or getattr(owner, "id", "")
-    return attribute, f"{name.split('_')[-1]}.{attribute}"
+def _uses_in(owners: Owners) -> Iterator[tuple[str, str]]:
+    """Yields each owner with a name that is read from it. The same name on any other object means nothing."""
+    classes = CLASSES - {node.name for node in owners.nodes if isinstance(node, ast.ClassDef)}
+    for node in owners.nodes:
+        if isinstance(node, ast.Attribute) and node.attr in _NAMES:
+            yield from ((owner, node.attr) for owner in owners.of(node.value))
+        elif isinstance(node, ast.Call) and name_of(node.func) in ("getattr", "hasattr") and node.args[1:]:
+            yield from ((owner, name_of(node.args[1])) for owner in owners.of(node.args[0]))
+        names = [name_of(node)] if isinstance(node, (ast.Name, ast.Attribute)) else []
+        if isinstance(node, ast.alias) and node.asname:
+            names = [node.name]
+        elif isinstance(node, ast.Compare):
+            # The file compares the name of the runner's class.
+            names = [name_of(each) for each in ast.walk(node)]
+        yield from (("class", name) for name in names if name in classes)

@@ -20,6 +20,7 @@ MIN_LOCUST_VERSION = (1, 1)
 #: Python collects garbage once it has this many more objects. Its own 700 are less than a few dozen requests in flight
 #: hold, so it would keep searching those. With more, garbage that is in cycles would wait longer.
 YOUNG_OBJECTS = 5000
+_FOREIGN = (sysconfig.get_path("stdlib"), os.path.dirname(__file__), "<", "src/gevent")
 
 
 class LoadError(Exception):
@@ -79,11 +80,14 @@ def exit_code_of(code: Any) -> int:
     return code % 256 if isinstance(code, int) else int(code is not None)
 
 
+def is_own_file(path: str) -> bool:
+    """Returns true for a file that belongs to neither Python, an installed package nor this one."""
+    return not path.startswith(_FOREIGN) and "-packages" not in path
+
+
 def own_frames(tb: Any) -> list[traceback.FrameSummary]:
-    """Returns the frames of a traceback that belong to neither Python, an installed package nor this one."""
-    foreign = (sysconfig.get_path("stdlib"), os.path.dirname(__file__), "<", "src/gevent")
     frames = traceback.StackSummary.extract(traceback.walk_tb(tb), lookup_lines=False)
-    return [one for one in frames if not one.filename.startswith(foreign) and "-packages" not in one.filename]
+    return [one for one in frames if is_own_file(one.filename)]
 
 
 def shown_path(path: str) -> str:

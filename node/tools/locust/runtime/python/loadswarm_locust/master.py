@@ -9,8 +9,9 @@ from __future__ import annotations
 import argparse
 import logging
 import time
+from itertools import islice
 from types import SimpleNamespace
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
 import gevent
 from gevent.event import Event
@@ -84,9 +85,10 @@ class Master(Swarm):
         self._indexes: dict[tuple[str, int], int] = {}
         self._deals: list[Any] = []
         self._target: dict[str, Any] | None = None
-        self._starting = self._stopping = self._spawned = None
+        self._starting = self._stopping = self._spawned = self._finishing = None
         self._has_started = self._is_ending = False
         self._reported_requests = 0
+        self._last_stop_at = 0.0
 
     def begin_run(self) -> None:
         """The console starts one run after another, each with new workers."""
@@ -158,30 +160,33 @@ class Master(Swarm):
             worker.is_ending = True
         elif kind == protocol.STOPPED:
             worker.is_stopped = True
+            self._last_stop_at = time.monotonic()
             self._spawn(self._finish_worker, message.node_id)
         else:
             if kind == "stats":
                 self._reported_requests += data.get("stats_total", {}).get("num_requests", 0)
             # Locust stops the test when its last worker quits, which is not needed if the run is ending anyway.
-            self._is_ending |= kind == "quit" and worker.is_ending and len(self._living()) <= 1
+            self._is_ending |= kind == "quit" and worker.is_ending and not any(islice(self._living(), 1, 2))
             return False
         return True
 
     def _spawn(self, function: Callable[..., None], *arguments: Any) -> Any:
         return self.runner.greenlet.spawn(function, *arguments)
 
-    def _living(self) -> list[_Worker]:
-        """Returns the workers in the order of their indexes."""
-        ids = [client.id for client in self.runner.clients.values() if client.state != runners.STATE_MISSING]
-        return sorted((self._workers[each] for each in ids), key=lambda worker: self._indexes[worker.place])
+    def _living(self) -> Iterator[_Worker]:
+        return (self._workers[each.id] for each in self.runner.clients.values() if each.state != runners.STATE_MISSING)
 
     def _stripes(self) -> list[dict[str, int]]:
-        return [worker.stripe for worker in self._living() if worker.stripe and worker.stripe["width"] > 0]
+        """Returns the stripes in the order of their workers' indexes."""
+        workers = sorted(self._living(), key=lambda worker: self._indexes[worker.place])
+        return [worker.stripe for worker in workers if worker.stripe and worker.stripe["width"] > 0]
 
     def _deal(self, source: dict[str, int] | None) -> None:
         if source and (stripes := self._stripes()):
             self._deals.append([source, stripes])
-            self._tell_all(protocol.DEALS, self._deals)
+            # Each worker gets the first deal when it starts.
+            if source is not WHOLE:
+                self._tell_all(protocol.DEALS, self._deals)
 
     def _release_worker(self, client_id: str) -> None:
         self._is_initialised.wait()
@@ -258,12 +263,21 @@ class Master(Swarm):
             super().stop()
 
     def _finish_worker(self, client_id: str) -> None:
-        # If the others go on, the agent of this worker is leaving the swarm.
-        if _wait_until(lambda: all(worker.is_ending for worker in self._living()), MAX_SKEW_SECONDS):
-            self._is_ending = True
-            _wait_until(lambda: all(worker.is_stopped for worker in self._living()), float("inf"))
-            self._stop_once()
+        # The workers that stop together share one wait, because each look goes through all workers.
+        if self._finishing is None or self._finishing.dead:
+            self._finishing = self._spawn(self._stop_if_all_end)
+        gevent.wait([self._finishing])
         self._tell(client_id, protocol.FINISH, True)
+
+    def _stop_if_all_end(self) -> None:
+        # If the others go on, the agents of the stopped workers are leaving the swarm.
+        while not all(worker.is_ending for worker in self._living()):
+            if time.monotonic() > self._last_stop_at + MAX_SKEW_SECONDS:
+                return
+            gevent.sleep(0.01)
+        self._is_ending = True
+        _wait_until(lambda: all(worker.is_stopped for worker in self._living()), float("inf"))
+        self._stop_once()
 
     def _stop_once(self) -> None:
         if self._stopping is None:

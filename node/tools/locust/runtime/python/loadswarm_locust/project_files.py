@@ -7,9 +7,11 @@ import os
 import site
 import sys
 import sysconfig
+from contextlib import suppress
 from typing import Any, Iterable, Iterator
 
 from .loading import LoadError, shown_path
+from .variables import Reads
 
 # Python needs gigabytes of memory to compile more. `code-limits.ts` has the same limit.
 MAX_CODE_BYTES = 64 * 2**20
@@ -22,12 +24,13 @@ def is_within(path: str, folder: str) -> bool:
 
 
 class ProjectFiles:
-    """Records every file that is opened for reading from its creation until `collect`."""
+    """Records the files and the variables that are read from its creation until `collect`."""
 
     def __init__(self) -> None:
         self._cwd = os.getcwd()
         self._opened: set[str] = set()
         self._is_recording = True
+        self.variables = Reads()
         paths = sysconfig.get_paths()
         installed = [paths[name] for name in ("stdlib", "platstdlib", "purelib", "platlib")]
         self._installed = [*installed, site.getusersitepackages(), os.path.dirname(os.path.abspath(__file__))]
@@ -114,14 +117,19 @@ def _links_in(folder: str) -> list[str]:
         return []
 
 
+def trees_of(files: Iterable[str], words: Iterable[str] = ("",)) -> Iterator[ast.AST]:
+    """Parses the Python files that have one of the words. Python itself reports a file that is at fault."""
+    wanted = [word.encode() for word in words]
+    for file in (each for each in files if each.endswith(".py")):
+        with suppress(OSError, SyntaxError, ValueError), open(file, "rb") as source:
+            text = source.read()
+            if any(word in text for word in wanted):
+                yield ast.parse(text)
+
+
 def _imports_of(file: str) -> Iterator[tuple[list[str], int]]:
     """Yields the parts of each imported name, with the number of dots before it."""
-    try:
-        with open(file, "rb") as source:
-            tree = ast.parse(source.read())
-    except (OSError, SyntaxError, ValueError):
-        return
-    for node in ast.walk(tree):
+    for node in (each for tree in trees_of([file]) for each in ast.walk(tree)):
         if isinstance(node, ast.Import):
             yield from ((alias.name.split("."), 0) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):

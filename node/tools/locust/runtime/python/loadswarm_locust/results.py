@@ -16,6 +16,8 @@ from .unanswered import ERROR, Answers, request_of
 #: A batch carries this many log lines and counts the others. The agent shows fewer still.
 MAX_LOG_LINES = 500
 MAX_TEXT_LENGTH = 8192
+#: node/metrics/series/series.ts has the same limit, because a task may make up names without end.
+MAX_UNSET_VARIABLES = 100
 
 _LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"), (0, "debug"))
 
@@ -28,6 +30,7 @@ class Results(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
         self._answers = Answers()
+        self._all_unset: set[str] = set()
         self._clear()
 
     def _clear(self) -> None:
@@ -37,6 +40,7 @@ class Results(logging.Handler):
         self._lines: list[dict[str, str]] = []
         self._left_out = 0
         self.refused: set[str] = set()
+        self._unset: list[str] = []
         self.started = 0
         self.interrupted = 0
         self.completed_ms = array("d")
@@ -48,6 +52,16 @@ class Results(logging.Handler):
             entry = self._requests[key] = [0, array("d")]
         entry[1].append(math.nan if ms is None else ms)
         entry[0] += size or 0
+
+    def note_unset(self, name: str, is_own: bool) -> None:
+        if (
+            is_own
+            and name.isidentifier()
+            and name not in self._all_unset
+            and len(self._all_unset) < MAX_UNSET_VARIABLES
+        ):
+            self._all_unset.add(name)
+            self._unset.append(name)
 
     def cut_off(self, greenlet: Any) -> None:
         """Counts the request of a user that is being stopped as a timeout, if the target has left it unanswered."""
@@ -87,6 +101,7 @@ class Results(logging.Handler):
             "lines": self._lines,
             "leftOut": self._left_out,
             "refused": list(self.refused),
+            "unset": self._unset,
             "started": self.started,
             "interrupted": self.interrupted,
             "completedMs": _packed(self.completed_ms),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from . import pipe
+from . import pipe, variables
 from .loading import LoadError, fire_init, hosts_of, import_locust, load, start_opentelemetry
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
@@ -34,6 +34,7 @@ def main() -> None:
         from .worker_runner import AgentWorker
 
         results = Results()
+        variables.watch(results.note_unset, only_missing=True)
         Guard(setup["guard"], lambda host: results.refused.add(host)).install()
         settings = setup["settings"]
         link = MasterLink(settings["master"], setup["kept"]) if settings.get("master") else None

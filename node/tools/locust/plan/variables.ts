@@ -1,0 +1,28 @@
+// Decides which variables a locustfile gets on an agent: those of --env, else the agent's own, else the user's.
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/**
+ * This entry of `locust.env` lists the names for which an agent's own value comes first. It is no key of its own,
+ * because agents of release 0.4 would refuse that, and can run the file with the user's values.
+ */
+export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
+
+/**
+ * A worker of Locust has the variables of its machine. These say how that machine reaches the network and whom it
+ * trusts, and each Python client follows its own rules for them.
+ */
+export const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)$/i;
+
+/** These set up one machine's Python or loadswarm itself, whose variables can hold the token of an agent's API. */
+const OF_THE_PROCESS = /^(LOADSWARM_.*|PYTHON.*|(DY)?LD_.*|LC_.*|PATH|HOME|LANG|PWD|TMPDIR|VIRTUAL_ENV)$/;
+
+export function mayTravel(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name) && !OF_THE_PROCESS.test(name) && !NETWORK_VARIABLE.test(name);
+}
+
+/** Returns the variables of a plan, with the values of `own` where the plan allows them. */
+export function withOwn({ [REPLACEABLE]: listed = "", ...planned }: Variables, own: Variables): Variables {
+  const names = listed.split(" ").filter((name) => mayTravel(name) && Object.hasOwn(own, name));
+  return { ...planned, ...Object.fromEntries(names.map((name) => [name, own[name]])) };
+}

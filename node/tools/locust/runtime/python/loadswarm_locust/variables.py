@@ -1,0 +1,86 @@
+"""Finds out which variables of the environment the user's own code reads."""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+import sys
+from typing import Any, Callable, Iterable
+
+from .loading import is_own_file
+from .owners import name_of
+
+#: These modules pass a read on, so the code that has called them is the reader.
+_BETWEEN = ("os", "collections.abc", "_collections_abc")
+_ACCESS = ("environ", "getenv")
+#: A shorter text would match variables that the file has nothing to do with.
+_LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
+
+
+def watch(on_read: Callable[[str, bool], None], only_missing: bool) -> None:
+    """Reports the name of each variable that is read from now on, and whether the user's own code reads it."""
+    kind: Any = type(os.environ)
+    get = kind.__getitem__
+
+    def watched(environ: Any, name: Any) -> Any:
+        is_found = False
+        try:
+            value = get(environ, name)
+            is_found = True
+            return value
+        finally:
+            if isinstance(name, str) and not (is_found and only_missing):
+                frame: Any = sys._getframe(1)
+                while frame.f_back and frame.f_globals.get("__name__") in _BETWEEN:
+                    frame = frame.f_back
+                on_read(name, is_own_file(frame.f_code.co_filename))
+
+    kind.__getitem__ = watched
+
+
+class Reads:
+    """Records what is read while the locustfiles are imported, and adds what their source shows."""
+
+    def __init__(self) -> None:
+        self._own: set[str] = set()
+        self._foreign: set[str] = set()
+        self._inherited = set(os.environ)
+        watch(lambda name, is_own: (self._own if is_own else self._foreign).add(name), only_missing=False)
+
+    def collect(self, trees: Iterable[ast.AST]) -> dict[str, list[str]]:
+        nodes: list[Any] = [node for tree in trees for node in ast.walk(tree)]
+        texts = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
+        keys = [key for node in nodes if (key := _key_of(node)) is not None]
+        written = [key.value for key in keys if isinstance(key, ast.Constant) and isinstance(key.value, str)]
+        # A library such as decouple reads the names that the user's code gives it.
+        names = {*written, *(self._foreign & texts)}
+        # Code that has copied the whole environment has read every name, which says nothing of what it needs.
+        if not self._own >= self._inherited & set(os.environ):
+            names |= self._own
+        uses = sum(isinstance(node, (ast.Attribute, ast.Name)) and name_of(node) in _ACCESS for node in nodes)
+        fields = [name for node in nodes for name in _settings_of(node)]
+        # A helper such as setting("BASE_URL") gets its names as strings.
+        guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if fields or uses > len(written) else set()
+        prefixes = sorted(text for text in guessed if text.endswith("_"))
+        return {"names": sorted({*names, *guessed, *fields} - set(prefixes)), "prefixes": prefixes}
+
+
+def _key_of(node: Any) -> Any:
+    """Returns the expression that names the variable, if the node reads one."""
+    if isinstance(node, ast.Subscript) and name_of(node.value) == "environ":
+        # Python 3.8 wraps the key in a further node.
+        return node.slice.value if type(node.slice).__name__ == "Index" else node.slice  # type: ignore[attr-defined]
+    if isinstance(node, ast.Compare) and name_of(node.comparators[0]) == "environ":
+        return node.left
+    if isinstance(node, ast.Call) and node.args:
+        is_method = isinstance(node.func, ast.Attribute) and name_of(node.func.value) == "environ"
+        return node.args[0] if is_method or name_of(node.func) == "getenv" else None
+    return None
+
+
+def _settings_of(node: Any) -> list[str]:
+    """A class of pydantic-settings reads a variable for each of its fields."""
+    if not isinstance(node, ast.ClassDef) or "BaseSettings" not in map(name_of, node.bases):
+        return []
+    return [name_of(each.target).upper() for each in node.body if isinstance(each, ast.AnnAssign)]
