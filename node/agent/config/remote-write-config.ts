@@ -154,7 +154,9 @@ function identityOf(
 
 function awsVariablesOf(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const [region, id, secret] = K6_SIGV4_VARIABLES.map((name) => env[name]);
-  return region && id && secret ? { AWS_REGION: region, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } : env;
+  if (!region || !id || !secret) return env;
+  const token = env["K6_PROMETHEUS_RW_SIGV4_TOKEN"];
+  return { AWS_REGION: region, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret, AWS_SESSION_TOKEN: token };
 }
 
 /** The credential files are read again before every push, because service account tokens rotate at run time. */

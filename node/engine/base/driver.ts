@@ -92,6 +92,8 @@ export interface PreparedRequest {
   readonly expectedCodes?: readonly number[] | undefined;
   /** The settings of a step that is no plain HTTP request, with all templates rendered. */
   readonly message?: MessageSettings;
+  /** The built-in HTTP/1.1 client calls this when the head of a successful response has arrived. */
+  readonly onHead?: (exchange: Exchange) => void;
   /** The built-in HTTP clients pass each piece of a successful response's body to this, and keep none. */
   readonly onBody?: (exchange: Exchange, bytes: Buffer, from: number, to: number) => void;
 }

@@ -43,9 +43,9 @@ export function answersOf(context: SessionContext): Answers {
 }
 
 /** Streams and subscriptions stay open on purpose, so their age says nothing about the target. */
-export function awaitsAnswer(protocol: string, { rpc, message }: PreparedRequest): boolean {
+export function awaitsAnswer(protocol: string, { rpc, message, onBody }: PreparedRequest): boolean {
   if (protocol === "grpc") return rpc === undefined ? message === undefined : !rpc.requestStream && !rpc.responseStream;
-  return protocol !== "ws" && protocol !== "sse" && message?.subscription === undefined;
+  return protocol !== "ws" && protocol !== "sse" && onBody === undefined && message?.subscription === undefined;
 }
 
 /** Returns the outcome of an overdue request. `aborted` is what the driver knew of it, if anything. */

@@ -46,6 +46,9 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
   // Our own series are always marked as stale when they end, and the output of k6's series reads this itself.
   STALE_MARKERS: () => ({}),
+  // The output and the signer read these themselves.
+  LABELS: () => ({}),
+  SIGV4_TOKEN: () => ({}),
 };
 
 export interface NamedOutput {

@@ -3,6 +3,8 @@
 import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
 import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { pairsOf, type SampleSeries } from "../../metrics/samples/sample.ts";
 import { K6Series } from "../remote-write/k6-series.ts";
 import type { SenderEvent } from "../remote-write/sender.ts";
 import { remoteWriteVariables } from "./choice.ts";
@@ -23,6 +25,7 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
   )!;
   const marksStale = booleanOf(io.env["K6_PROMETHEUS_RW_STALE_MARKERS"], "K6_PROMETHEUS_RW_STALE_MARKERS");
   const hasHistograms = config.histograms === "native";
+  const labelled = labeller(io.env["K6_PROMETHEUS_RW_LABELS"] ?? "");
   const open: PlannedOutput["open"] = () => {
     const series = new K6Series({
       receiver: { ...config.receiver, userAgent: `loadswarm/${ownVersion()}` },
@@ -39,7 +42,7 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
     });
     const timer = setInterval(() => series.isBusy || series.push(), config.intervalMs).unref();
     return {
-      add: (one, atMs, value) => series.totals.add(one, atMs, value),
+      add: (one, atMs, value) => series.totals.add(labelled(one), atMs, value),
       flush() {},
       async close() {
         clearInterval(timer);
@@ -49,6 +52,20 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
     };
   };
   return { open };
+}
+
+/** Returns a function that adds the labels to a series. @throws LoadswarmError CONFIG_INVALID */
+function labeller(list: string): (series: SampleSeries) => SampleSeries {
+  if (list === "") return (series) => series;
+  const labels = list.split(",").map((pair) => {
+    const [, name, value] = /^\s*([A-Za-z_]\w*)\s*=(.+)$/.exec(pair) ?? [];
+    if (name !== undefined && !name.startsWith("__")) return [name, value!.trim()];
+    const message = `K6_PROMETHEUS_RW_LABELS has ${JSON.stringify(pair)}, which is no label`;
+    throw new LoadswarmError("CONFIG_INVALID", message, "For example: environment=test,team=shop");
+  });
+  const known = new WeakMap<SampleSeries, SampleSeries>();
+  const add = (one: SampleSeries) => ({ ...one, tags: pairsOf(Object.fromEntries([...one.tags, ...labels])) });
+  return (series) => known.getOrInsertComputed(series, add);
 }
 
 export function overflowText(output: string): string {

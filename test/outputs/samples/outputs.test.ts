@@ -211,6 +211,7 @@ it("refuses bad settings before anything is opened, and never repeats a password
     [opentelemetry, "", { K6_OTEL_GRPC_EXPORTER_ENDPOINT: "http://127.0.0.1:1" }, /HOST:PORT/],
     [opentelemetry, "", { K6_OTEL_EXPORT_INTERVAL: "0" }, /more than 0/],
     [prometheus, "", { K6_PROMETHEUS_RW_TREND_STATS: "p(101)" }, /not a list of trend statistics/],
+    [prometheus, "", { K6_PROMETHEUS_RW_LABELS: "a=b,c" }, /"c", which is no label/],
     [prometheus, "", { K6_PROMETHEUS_RW_SIGV4_SECRET_KEY: "secret" }, /needs \w+_REGION and \w+_ACCESS_KEY$/],
   ];
   for (const [module, argument, env, text] of cases)

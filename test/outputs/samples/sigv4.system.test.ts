@@ -8,11 +8,11 @@ import { startTarget } from "../../engine/support.ts";
 import { shell } from "../../support/cli.ts";
 import { COMMAND } from "../../support/program.ts";
 
-function isSigned({ url, headers }, body) {
+function isSigned({ url, headers }, body, token) {
   const pattern =
     /^AWS4-HMAC-SHA256 Credential=the-id\/(\d{8}\/eu-north-1\/aps\/aws4_request), SignedHeaders=(.+), Signature=(.+)$/;
   const [, scope, names, signature] = pattern.exec(headers.authorization) ?? [];
-  if (scope === undefined || "x-amz-security-token" in headers) return false;
+  if (scope === undefined || headers["x-amz-security-token"] !== token) return false;
   const lines = names.split(";").map((name) => `${name}:${headers[name]}`);
   const request = ["POST", url, "", ...lines, "", names, hash("sha256", body)].join("\n");
   const text = ["AWS4-HMAC-SHA256", headers["x-amz-date"], scope, hash("sha256", request)].join("\n");
@@ -20,11 +20,12 @@ function isSigned({ url, headers }, body) {
   return [...scope.split("/"), text].reduce(sign, "AWS4the-secret").toString("hex") === signature;
 }
 
-for (const command of ["k6 run", "run --agents 2"]) {
+for (const [command, token] of [["k6 run", "the-token"], ["run --agents 2"]]) {
   it(`loadswarm ${command} signs every push with k6's keys, and not with those of Amazon's variables`, async () => {
     const pushes = [];
     await using receiver = await startTarget(async (request, response) => {
-      pushes.push(isSigned(request, Buffer.concat(await request.toArray())));
+      const body = Buffer.concat(await request.toArray());
+      pushes.push(isSigned(request, body, token) && (token === undefined || body.includes("the-shop")));
       response.writeHead(204).end();
     });
     const ofK6 = [
@@ -32,6 +33,7 @@ for (const command of ["k6 run", "run --agents 2"]) {
       "SIGV4_REGION=eu-north-1",
       "SIGV4_ACCESS_KEY=the-id",
       "SIGV4_SECRET_KEY=the-secret",
+      ...(token ? [`SIGV4_TOKEN=${token}`, "LABELS=team=the-shop"] : []),
     ];
     const env = `AWS_REGION=us-east-1 AWS_SESSION_TOKEN=other ${ofK6.map((each) => `K6_PROMETHEUS_RW_${each}`).join(" ")}`;
     const script = scriptFile("export default function () {}");

@@ -26,6 +26,15 @@ export function variablesOfCollectors(
   const entries = names.flatMap((name) =>
     Object.entries(collectors[name] ?? {}).flatMap(([key, value]) => {
       const variable = PREFIXES.get(name)! + (IRREGULAR.get(key) ?? inCapitals(key));
+      if (key === "labels" && isMap(value))
+        return [
+          [
+            variable,
+            Object.entries(value)
+              .map((pair) => pair.join("="))
+              .join(),
+          ],
+        ];
       // Each header of a map has a variable of its own.
       if (isMap(value)) return Object.entries(value).map(([each, text]) => [`${variable}_${each}`, String(text)]);
       return value === null ? [] : [[variable, String(value)]];

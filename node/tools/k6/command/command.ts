@@ -105,7 +105,7 @@ function versionText(isJson: boolean): string {
 function featuresText(isJson: boolean): string {
   const features = Object.entries(FEATURES).map(([feature, description]) => ({ feature, description }));
   if (isJson) return `${JSON.stringify(features, null, 2)}\n`;
-  return features.map(({ feature, description }) => `${feature.padEnd(19)}${description}\n`).join("");
+  return features.map(({ feature, description }) => `${feature.padEnd(22)}${description}\n`).join("");
 }
 
 function overallHelp(): string {

@@ -1,10 +1,10 @@
-// The flags of k6's commands, as of k6 2.2, together with those that it has removed since 1.2.
+// The flags of k6's commands, as of k6 2.3, together with those that it has removed since 1.2.
 
 import type { PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { type Option, OPTIONS, placeholderOf } from "../plan/option-table.ts";
 
 /** The flags and the script API follow this release. */
-export const K6_VERSION = "2.2.0";
+export const K6_VERSION = "2.3.0";
 
 const NO_API = "there is no REST API of k6; `loadswarm stop` and `loadswarm scale` control a run on a swarm";
 
@@ -20,6 +20,7 @@ export const GLOBAL_FLAGS: readonly PeerFlag[] = [
   { name: "no-color", help: "print no colours" },
   { name: "log-output", value: "WHERE", help: "send the script's log to stderr, stdout, none or file=PATH" },
   { name: "log-format", value: "FORMAT", help: "write the log as text, json or raw" },
+  { name: "log-ns-timestamps", help: "give the times in the log nine decimals" },
   { name: "secret-source", value: "SOURCE", help: "take k6/secrets from file=PATH or mock=KEY=VALUE,…" },
   { name: "address", short: "a", value: "ADDRESS", noEffect: NO_API },
   { name: "profiling-enabled", noEffect: "it serves profiles of k6's own Go code" },
@@ -53,8 +54,14 @@ const RUNTIME_FLAGS: readonly PeerFlag[] = [
   { name: "traces-output", value: "WHERE", help: "only none, because k6 traces nothing but browsers" },
 ];
 
+const SELECTION_FLAGS: readonly PeerFlag[] = [
+  { name: "scenario", value: "LIST", help: "run only these scenarios, and skip the thresholds of the others" },
+  { name: "once", help: "run one iteration with one VU, of the only scenario or of each that --scenario names" },
+];
+
 export const RUN_FLAGS: readonly PeerFlag[] = [
   ...optionFlags(),
+  ...SELECTION_FLAGS,
   ...RUNTIME_FLAGS,
   { name: "out", short: "o", value: "OUTPUT", help: "also send the results to this output, such as json=FILE" },
   ...optionFlags("run"),
@@ -67,6 +74,7 @@ export const INSPECT_FLAGS: readonly PeerFlag[] = [
 
 export const ARCHIVE_FLAGS: readonly PeerFlag[] = [
   ...optionFlags(),
+  ...SELECTION_FLAGS,
   ...RUNTIME_FLAGS,
   {
     name: "archive-out",
@@ -93,7 +101,7 @@ export const UNAVAILABLE_COMMANDS: Readonly<Record<string, string>> = {
   scale: NO_API,
   stats: "there is no REST API of k6; `loadswarm report` shows the figures of a run on a swarm",
   status: "there is no REST API of k6; `loadswarm status` shows a swarm",
-  deps: "it lists the extensions to build into k6, and loadswarm has none",
-  x: "it runs extensions of k6, and loadswarm has none",
+  deps: "it lists the extensions to build into k6, and loadswarm builds none",
+  x: "it runs the commands of extensions, and loadswarm has none",
   completion: "use `loadswarm completion`",
 };

@@ -42,14 +42,16 @@ export class K6Log implements Disposable {
     const output = settings.text("log-output") ?? "stderr";
     const file = settings.text("console-output");
     const showsDebug = settings.flag("verbose").at(-1) === "true";
-    if (output === "stderr" && io.stderr.isTTY === true && (format ?? file) === null && !showsDebug) return;
+    const isPrecise = settings.isOn("log-ns-timestamps");
+    if (output === "stderr" && io.stderr.isTTY === true && (format ?? file) === null && !showsDebug && !isPrecise)
+      return;
     const toLog = this.#sinkOf(output, settings.sourceOf("log-output"), inputs);
     const toConsole = file === null ? toLog : this.#fileSink(file, settings.sourceOf("console-output"), inputs);
     this.onLog = ({ level: ours, text, agent }) => {
       if (ours === "debug" && !showsDebug) return;
       const level = ours === "warn" ? "warning" : ours;
       const source = sourceOf(level, text);
-      const time = new Date().toISOString().replace(/\.\d+/, "");
+      const time = timeNow(isPrecise);
       const isForFile = source === "console" && file !== null;
       const fields = {
         time,
@@ -101,6 +103,14 @@ export class K6Log implements Disposable {
       }
     };
   }
+}
+
+/** The decimals keep the lines in the order in which they have reached this command. */
+function timeNow(isPrecise: boolean): string {
+  if (!isPrecise) return new Date().toISOString().replace(/\.\d+/, "");
+  const nowMs = performance.timeOrigin + performance.now();
+  const decimals = String(Math.floor((nowMs % 1) * 1e6)).padStart(6, "0");
+  return new Date(nowMs).toISOString().replace("Z", `${decimals}Z`);
 }
 
 /** As in k6, any other name gives text. */

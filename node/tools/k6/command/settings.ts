@@ -11,7 +11,7 @@ import { type ConfigFile, readConfigFile } from "./config-file.ts";
 import { CommandLineError } from "./errors.ts";
 
 const CLOUD = "it is for Grafana Cloud";
-const EXTENSIONS = "loadswarm has no extensions of k6";
+const EXTENSIONS = "loadswarm adds no extensions to those that it has";
 
 /** These variables of k6 have no effect. Any name that k6 does not know is left to the script. */
 const IGNORED_VARIABLES: readonly (readonly [names: RegExp, why: string])[] = [

@@ -10,6 +10,8 @@ import { k6Module } from "./modules/k6.ts";
 import { metricsModule } from "./modules/metrics.ts";
 import { secretsModule } from "./modules/secrets.ts";
 import { timersModule } from "./modules/timers.ts";
+import { CAPTURES } from "./program/turns.ts";
+import { captureContext } from "./vu/metric-context.ts";
 import type { Builtins, Vu } from "./vu/vu.ts";
 
 const require = createRequire(import.meta.url);
@@ -42,13 +44,18 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/timers": timersModule,
   "k6/websockets": (vu) => (require("./ws/websockets.ts") as typeof import("./ws/websockets.ts")).websocketsModule(vu),
   "k6/ws": (vu) => (require("./ws/ws.ts") as typeof import("./ws/ws.ts")).wsModule(vu),
+  "k6/x/faker": (vu) => (require("./modules/faker.ts") as typeof import("./modules/faker.ts")).fakerModule(vu),
+  "k6/x/sse": (vu) => (require("./modules/sse.ts") as typeof import("./modules/sse.ts")).sseModule(vu),
 };
 
 export const BUILTINS: Builtins = {
-  addGlobals,
+  addGlobals(vu) {
+    addGlobals(vu);
+    if (vu.script.options.keepsMetricContext) CAPTURES.set(vu, () => captureContext(vu));
+  },
   moduleOf(specifier, vu) {
     if (!Object.hasOwn(MODULES, specifier)) throw new Error(`The module "${specifier}" is not available.`);
     const exports = MODULES[specifier as BuiltInModule](vu);
-    return { ...exports, default: exports };
+    return { default: exports, ...exports };
   },
 };

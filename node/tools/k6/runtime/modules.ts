@@ -1,5 +1,8 @@
 // The names of the modules that a k6 script can import. The compiler refuses other `k6/` specifiers.
 
+/** These extensions of k6 are built in. */
+export const EXTENSIONS = ["k6/x/faker", "k6/x/sse"] as const;
+
 const NAMES = [
   "k6",
   "k6/crypto",
@@ -20,6 +23,7 @@ const NAMES = [
   "k6/timers",
   "k6/websockets",
   "k6/ws",
+  ...EXTENSIONS,
 ] as const;
 
 export type BuiltInModule = (typeof NAMES)[number];
@@ -28,6 +32,7 @@ export const BUILT_IN_MODULES: readonly string[] = NAMES;
 
 /** Tells what a module of k6 needs that agents lack. A script may import it for scenarios that do not run. */
 export function absenceOf(specifier: string): "browser" | "extension" | undefined {
+  if (BUILT_IN_MODULES.includes(specifier)) return undefined;
   if (/^k6\/(experimental\/|x\/)?browser$/.test(specifier)) return "browser";
   return specifier.startsWith("k6/x/") || specifier === "k6/experimental/redis" ? "extension" : undefined;
 }

@@ -222,3 +222,18 @@ test("a page fails as JSON in the same way whether or not the parser has to find
   const expected = "cannot parse json due to an error at line 1, character 1 , error: Unexpected token '<' undefined";
   assert.deepEqual(script.logs, [expected, expected]);
 });
+
+test("http.query sends its body, and httpDebugRedact keeps credentials out of the log", async () => {
+  const received = [];
+  await using target = await startTarget(({ method, headers }, response) => {
+    received.push([method, headers["content-length"], headers.authorization]);
+    response.setHeader("set-cookie", "id=hidden; Path=/").end();
+  });
+  using script = await load(`export const options = { httpDebug: "headers", httpDebugRedact: true };
+    const headers = { Authorization: "Bearer hidden", Cookie: "a=hidden; b=hidden", "X-API-Key": "hidden" };
+    export default () => console.log(http.query("${target.url}", "ask", { headers }).status);`);
+  await script.iterate();
+  assert.deepEqual(received, [["QUERY", "3", "Bearer hidden"]]);
+  assert.doesNotMatch(script.logs.join(), /hidden/);
+  assert.match(script.logs.join(), /Bearer \[REDACTED\].*a=\[REDACTED\]; b=.*id=\[REDACTED\]; Path=\/.*200$/s);
+});

@@ -4,8 +4,9 @@
 /** The exports that block, by module. */
 export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
   k6: ["sleep"],
-  "k6/http": ["batch", "del", "get", "head", "options", "patch", "post", "put", "request"],
+  "k6/http": ["batch", "del", "get", "head", "options", "patch", "post", "put", "query", "request"],
   "k6/ws": ["connect"],
+  "k6/x/sse": ["open"],
 };
 
 /** The methods of k6's objects that block. They are known by name alone, whatever their receiver is. */

@@ -1,7 +1,7 @@
 // Writes the code by which a bundle gets k6's modules and the files that `require` names at run time.
 
 import type { AnyNode } from "acorn";
-import { absenceOf } from "../../runtime/modules.ts";
+import { absenceOf, EXTENSIONS } from "../../runtime/modules.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
 import { isCallee, type Of } from "./syntax.ts";
@@ -42,7 +42,10 @@ export class ModuleRewriter {
   import(node: Of<"ImportDeclaration">): void {
     const { prefix: $, libraries, analysis } = this.#options;
     const specifier = String(node.source.value);
-    const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? `${$}.import(${quote(specifier)})`;
+    const builtIn = EXTENSIONS.some((name) => name === specifier)
+      ? `(${$}.extension?.(${quote(specifier)}) ?? ${this.#standIn(specifier, "extension")})`
+      : `${$}.import(${quote(specifier)})`;
+    const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? builtIn;
     const isPatched = analysis.patchedModules.has(specifier);
     for (const each of node.specifiers) {
       const [name, local] = [importedName(each), each.local.name];
@@ -92,8 +95,7 @@ export class ModuleRewriter {
    * Returns an object that stands for every export of a module that agents lack. A call of the browser throws, as it
    * does in k6 without the scenario's option. That of an extension does nothing, since no scenario needs its result.
    */
-  #standIn(specifier: string): string | undefined {
-    const absence = absenceOf(specifier);
+  #standIn(specifier: string, absence = absenceOf(specifier)): string | undefined {
     if (absence === undefined) return undefined;
     const name = `${this.#options.prefix}${absence}`;
     const message = quote("k6/browser needs a browser, and browser tests are not supported");

@@ -5,6 +5,7 @@ import { pathText } from "../../../../plan/syntax/diagnostics.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { type Option, OPTIONS } from "../../plan/option-table.ts";
 import { FROM_ITEMS, READERS } from "./readers.ts";
+import { Selection } from "./selection.ts";
 import { anything, type Entries, objectOf, OptionError } from "./values.ts";
 
 export interface OptionSources {
@@ -27,11 +28,12 @@ export type Warn = (warning: string) => void;
 /** Is told each option with the name under which it was set, and returns false to leave it out. */
 type Filter = (name: string, source: string) => boolean;
 
-/** These are the experimental features of k6 2.2. */
+/** These are the experimental features of k6 2.3. */
 export const FEATURES: Readonly<Record<string, string>> = {
   "native-histograms": "write trends to Prometheus as native histograms",
   "merge-run-tags": "merge the tags of the configuration file, the script, K6_TAGS and --tag by name",
   "freeze-env": "make __ENV read-only",
+  "async-metric-context": "keep groups and tags across await and in callbacks, and let group() take an async function",
 };
 
 /** A source that sets one of these options replaces all of them. */
@@ -57,13 +59,14 @@ export function allOptions(sources: OptionSources, warn: Warn): Entries {
 }
 
 function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, keeps: Filter): Entries {
-  const layers = [
+  const selection = new Selection(k6 === undefined ? {} : flags, warn);
+  const layers = selection.withoutShortcuts([
     k6 === undefined ? {} : fromObject(k6.config.options, `${k6.config.file}: `, warn, keeps),
     fromObject(exported, "options.", warn, keeps),
     fromVariables(variables, keeps),
     fromFlags(flags),
-  ];
-  const options = layers.reduce((lower, upper) => overridden(lower, upper, warn));
+  ]);
+  const options = selection.applyTo(layers.reduce((lower, upper) => overridden(lower, upper, warn)));
   const features = knownFeatures(k6?.features ?? ((options.features ?? []) as string[]), warn);
   if (features.length > 0) options.features = features;
   else delete options.features;
@@ -87,7 +90,7 @@ function overridden(lower: Entries, upper: Entries, warn: Warn): Entries {
 function knownFeatures(names: readonly string[], warn: Warn): string[] {
   return names.filter((name) => {
     if (Object.hasOwn(FEATURES, name)) return true;
-    warn(`the feature ${name} has no effect: k6 2.2 has no such feature${didYouMean(name, Object.keys(FEATURES))}`);
+    warn(`the feature ${name} has no effect: k6 2.3 has no such feature${didYouMean(name, Object.keys(FEATURES))}`);
     return false;
   });
 }

@@ -16,8 +16,17 @@ export function logResponse(vu: Vu, exchange: Exchange, decodedBody: Buffer | nu
   log(vu, `Response:\n${exchange.statusLine?.() ?? ""}`, exchange.headers?.() ?? [], decodedBody ?? exchange.body);
 }
 
+/** As in k6, the scheme of an authorization and the names and attributes of cookies stay. */
+function redacted(name: string, value: string): string {
+  if (/^(proxy-)?authorization$/i.test(name)) return value.replace(/^(\S+ +)?.*/, "$1[REDACTED]");
+  if (/^cookie$/i.test(name)) return value.replace(/(^|; *)([^=;]*=)?[^;]*/g, "$1$2[REDACTED]");
+  if (/^set-cookie$/i.test(name)) return value.replace(/^([^=;]*=)?[^;]*/, "$1[REDACTED]");
+  return /^x-(api-key|auth-token|amz-security-token)$/i.test(name) ? "[REDACTED]" : value;
+}
+
 function log(vu: Vu, head: string, headers: readonly string[], body: unknown): void {
-  const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${headers[i + 1]}\n` : []));
+  const valueOf = vu.script.options.redactsHttpDebug ? redacted : (_name: string, value: string) => value;
+  const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${valueOf(name, headers[i + 1]!)}\n` : []));
   // The log cuts a line anyway, after it has masked the secrets in it.
   const start = Buffer.isBuffer(body) ? body.toString("utf8", 0, 8 * MAX_LOG_LINE_LENGTH) : body;
   const shown = vu.script.options.httpDebug === "full" && typeof start === "string" ? start : "";

@@ -18,6 +18,7 @@ export function httpModule(vu: Vu): object {
     post: (url: unknown, body?: unknown, params?: unknown) => send(sender, "POST", url, body, params),
     put: (url: unknown, body?: unknown, params?: unknown) => send(sender, "PUT", url, body, params),
     patch: (url: unknown, body?: unknown, params?: unknown) => send(sender, "PATCH", url, body, params),
+    query: (url: unknown, body?: unknown, params?: unknown) => send(sender, "QUERY", url, body, params),
     del: (url: unknown, body?: unknown, params?: unknown) => send(sender, "DELETE", url, body, params),
     options: (url: unknown, body?: unknown, params?: unknown) => send(sender, "OPTIONS", url, body, params),
     request: (method: unknown, url: unknown, body?: unknown, params?: unknown) =>

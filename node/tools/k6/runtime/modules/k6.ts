@@ -5,6 +5,7 @@ import { GROUP_DURATION } from "../../../../metrics/series/series.ts";
 import { andThen, isAsyncFunction, isSuspended, suspend } from "../contract.ts";
 import { Response } from "../http/response.ts";
 import { ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";
+import { inContext } from "../vu/metric-context.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
 import { seededRandom, warmUp } from "./seeded-random.ts";
@@ -89,8 +90,10 @@ function record(tags: TagSet, slot: number, name: string, value: unknown, result
 function group(vu: Vu, name: string, callback: unknown): unknown {
   vu.tagsFor("Using group()");
   if (typeof callback !== "function") throw new TypeError("group() requires a callback as a second argument");
-  if (isAsyncFunction(callback)) throw new Error("group() does not support async functions as arguments");
   if (name.includes("::")) throw new Error("group and check names may not contain '::'");
+  if (vu.script.options.keepsMetricContext) return inContext(vu, asyncGroup)(vu, name, callback as () => unknown);
+  if (isAsyncFunction(callback))
+    throw new Error("group() does not support async functions as arguments without --features async-metric-context");
   const outer = vu.group;
   vu.enterGroup(`${outer}::${name}`);
   const startMs = monotonicMs();
@@ -110,4 +113,28 @@ function group(vu: Vu, name: string, callback: unknown): unknown {
     rethrow(error);
   }
   return andThen(result, leave, rethrow);
+}
+
+/** The group lasts until the promise of its callback has settled. The caller restores the outer group. */
+function asyncGroup(vu: Vu, name: string, callback: () => unknown): unknown {
+  vu.enterGroup(`${vu.group}::${name}`);
+  const [tags, epoch, startMs] = [vu.tags!, vu.loop.epoch, monotonicMs()];
+  const record = (): void => {
+    if (epoch === vu.loop.epoch)
+      tags.table.recorder.observe(tags.slotOf(GROUP_DURATION, "trend"), monotonicMs() - startMs);
+  };
+  const end = (result: unknown): unknown => {
+    if (result instanceof Promise) return result.finally(record);
+    record();
+    return result;
+  };
+  const rethrow = (error: unknown): never => {
+    record();
+    throw error;
+  };
+  try {
+    return andThen(callback(), end, rethrow);
+  } catch (error) {
+    return rethrow(error);
+  }
 }

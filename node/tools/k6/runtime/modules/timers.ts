@@ -2,6 +2,7 @@
 
 import { andThen } from "../contract.ts";
 import type { Delay } from "../vu/event-loop.ts";
+import { inContext } from "../vu/metric-context.ts";
 import type { Vu } from "../vu/vu.ts";
 
 type Start = (callback: unknown, delayMs?: unknown, ...args: unknown[]) => number;
@@ -25,13 +26,14 @@ export function timersModule(vu: Vu): Timers {
       if (iteration !== vu.iteration) timers.clear();
       iteration = vu.iteration;
       const id = ++lastId;
+      const call = inContext(vu, callback as (...args: unknown[]) => unknown);
       const arm = (): void => void timers.set(id, vu.loop.schedule(Number(delay) > 0 ? Number(delay) : 0, fire));
       const fire = (): unknown => {
         // The timer may have been cleared while it waited for a blocking call to end.
         if (!timers.has(id)) return undefined;
         if (!repeats) timers.delete(id);
         vu.session?.noteWait();
-        return andThen(callback(...args), () => void (timers.has(id) && arm()));
+        return andThen(call(...args), () => void (timers.has(id) && arm()));
       };
       arm();
       return id;

@@ -86,10 +86,11 @@ export class AsyncFrame extends Frame {
     const unawaited = turns.findUnawaited();
     if (unawaited !== undefined) throw unawaited;
     const awaited = Promise.resolve(operand);
+    const context = turns.capture?.();
     const resumed = new Promise((resolve, reject) => {
       const inTurn = (settle: (outcome: unknown) => void) => (outcome: unknown) => {
         turns.outstanding--;
-        turns.take(() => settle(outcome));
+        turns.take(() => settle(outcome), context);
       };
       turns.outstanding++;
       awaited.then(inTurn(resolve), inTurn(reject));

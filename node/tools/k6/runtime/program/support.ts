@@ -35,6 +35,11 @@ export class Support {
     return this.#host.require(specifier);
   }
 
+  /** Agents of release 0.4 lack this method, and still run a script whose scenarios do not use the extension. */
+  extension(specifier: string): Record<string, unknown> {
+    return this.import(specifier);
+  }
+
   /** Returns the script's `require`. Files were bundled, so only the built-in modules are left for it. */
   requireOf(modules: readonly string[]): (specifier: string) => unknown {
     return (specifier) => {
@@ -195,13 +200,14 @@ export class Support {
       if (turns.halted !== undefined) next.catch(() => {});
       reject(error);
     };
+    const context = turns.capture?.();
     const inTurn = (handler: unknown, pass: (outcome: unknown) => void) => (outcome: unknown) => {
       turns.outstanding--;
       turns.take(() => {
         if (typeof handler === "function") return turns.run(() => handler(outcome), resolve, fail);
         pass(outcome);
         turns.release();
-      });
+      }, context);
     };
     then.call(promise, inTurn(onValue, resolve), inTurn(onError, reject));
     turns.outstanding++;

@@ -17,12 +17,23 @@ export class UnawaitedCallError extends Error {
   }
 }
 
+/** This is a state of the VU that a continuation gets back. */
+export interface Context {
+  /** Returns the function that leaves the context again. */
+  enter(): () => void;
+}
+
+/** A VU that wants its continuations to keep their context is entered here before its code is instantiated. */
+export const CAPTURES = new WeakMap<VuHost, () => Context | undefined>();
+
 export class Turns {
   /** While this is set, the compiled code throws it again at the start of each `catch` and `finally`. */
   halted: Error | undefined;
   /** The number of continuations whose promises have not settled. */
   outstanding = 0;
+  readonly capture: (() => Context | undefined) | undefined;
   readonly #host: VuHost;
+  #leave: (() => void) | undefined;
   #isTaken = false;
   #takenCount = 0;
   #drainedCount = -1;
@@ -31,11 +42,18 @@ export class Turns {
 
   constructor(host: VuHost) {
     this.#host = host;
+    this.capture = CAPTURES.get(host);
   }
 
   /** Calls `start` as soon as it is its turn. The turn lasts until `release`. */
-  take(start: () => void): void {
+  take(start: () => void, context?: Context): void {
     if (this.halted !== undefined) return;
+    if (context !== undefined) {
+      return this.take(() => {
+        this.#leave = context.enter();
+        start();
+      });
+    }
     if (this.#isTaken) {
       (this.#queue ??= []).push(start);
       return;
@@ -46,6 +64,8 @@ export class Turns {
   }
 
   release(): void {
+    this.#leave?.();
+    this.#leave = undefined;
     const next = this.halted === undefined ? this.#queue?.shift() : undefined;
     if (next !== undefined) return queueMicrotask(next);
     this.#isTaken = false;

@@ -9,6 +9,8 @@ export interface VuOptions {
   readonly freezesEnv: boolean;
   /** It is `full` for bodies too, any other text for heads alone, and empty for no log. */
   readonly httpDebug: string;
+  readonly redactsHttpDebug: boolean;
+  readonly keepsMetricContext: boolean;
   /** This is null if the script leaves the limit at k6's default. */
   readonly maxRedirects: number | null;
   readonly minIterationDurationMs: number;
@@ -33,6 +35,8 @@ export function vuOptionsOf(options: Readonly<Record<string, unknown>>): VuOptio
     discardResponseBodies: options.discardResponseBodies === true,
     freezesEnv: Array.isArray(features) && features.includes("freeze-env"),
     httpDebug: typeof httpDebug === "string" ? httpDebug : "",
+    redactsHttpDebug: options.httpDebugRedact === true,
+    keepsMetricContext: Array.isArray(features) && features.includes("async-metric-context"),
     rps: typeof rps === "number" ? rps : 0,
     maxRedirects: typeof maxRedirects === "number" ? maxRedirects : null,
     minIterationDurationMs: minDuration.ok ? minDuration.value : 0,

@@ -3,6 +3,7 @@
 
 import { CODES } from "../../../../protocols/ws/frames.ts";
 import { andThen } from "../contract.ts";
+import { inContext } from "../vu/metric-context.ts";
 import type { Vu } from "../vu/vu.ts";
 import { blobClassOf, bytesOf } from "./blob.ts";
 import { errorTextOf, Link, type LinkEvent } from "./link.ts";
@@ -43,6 +44,8 @@ class Socket {
   readonly #listeners = new Map<string, Listener[]>();
   /** These are the listeners of the current event that have not been called yet. */
   readonly #calls: (() => unknown)[] = [];
+  /** A handler such as `onmessage` runs in the metric context in which the socket was made. */
+  readonly #callHandler: (handler: Listener, event: object) => unknown;
   #state: number = STATES.CONNECTING;
   #binaryType = "blob";
   /** This closes a socket whose `close` was called while it was connecting. */
@@ -55,6 +58,7 @@ class Socket {
     this.#vu = vu;
     this.#Blob = Blob;
     this.#link = new Link(vu, this.url, params.tags, () => this.#link.isEnded || this.#dispatchSoon());
+    this.#callHandler = inContext(vu, (handler: Listener, event: object) => handler(event));
     vu.loop.hold();
     this.#link.open(params, [protocols ?? []].flat().map(String));
     // As in k6, a method still works when it is passed on without its socket.
@@ -84,7 +88,7 @@ class Socket {
     if (typeof listener !== "function") throw new Error(`handler for event type "${type}" isn't a callable function`);
     const name = EVENTS.find((each) => each === type);
     if (name === undefined) this.#vu.script.logOnce("warn", `can't add event handler: unknown event type: ${type}`);
-    else this.#listeners.set(name, [...(this.#listeners.get(name) ?? []), listener as Listener]);
+    else this.#listeners.set(name, [...(this.#listeners.get(name) ?? []), inContext(this.#vu, listener as Listener)]);
   }
 
   send(data: unknown): void {
@@ -176,7 +180,7 @@ class Socket {
   #emit(type: string, fields: object): void {
     const event = { type, target: this, timestamp: performance.timeOrigin + performance.now(), ...fields };
     const handler = this[`on${type}` as "onopen"];
-    if (typeof handler === "function") this.#calls.push(() => handler(event));
+    if (typeof handler === "function") this.#calls.push(() => this.#callHandler(handler as Listener, event));
     for (const listener of this.#listeners.get(type) ?? []) this.#calls.push(() => listener(event));
   }
 }

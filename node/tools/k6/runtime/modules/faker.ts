@@ -1,0 +1,64 @@
+// The extension `k6/x/faker`, made with the library Faker. A seed repeats its values, but they are not the extension's.
+
+import { createRequire } from "node:module";
+import type { Faker } from "@faker-js/faker";
+import type { Vu } from "../vu/vu.ts";
+import { TEXTS } from "./faker-texts.ts";
+import { type Fake, valuesOf } from "./faker-values.ts";
+import { seededRandom } from "./seeded-random.ts";
+
+const { faker: english } = createRequire(import.meta.url)("@faker-js/faker/locale/en") as { faker: Faker };
+
+/** An instance of the library is large, so all fakers of a thread share one, and each call sets its source of chance. */
+let random = Math.random;
+const library = new (english.constructor as typeof Faker)({
+  locale: english.rawDefinitions,
+  randomizer: { next: () => random(), seed() {} },
+});
+
+const FUNCTIONS = new Map<string, Fake>();
+const CATEGORIES = new Map(Object.entries(valuesOf(library, (name) => FUNCTIONS.get(name)!())));
+for (const [category, entries] of Object.entries(TEXTS)) {
+  const functions = CATEGORIES.getOrInsert(category, {});
+  for (const [, names, text] of entries.matchAll(/([\w\s]+): ([^;]+)/g)) {
+    const alternatives = text!.split("|");
+    for (const name of names!.trim().split(/\s+/)) functions[name] = () => filled(alternatives);
+  }
+}
+for (const [name, fake] of [...CATEGORIES.values()].flatMap(Object.entries<Fake>)) FUNCTIONS.set(name, fake);
+CATEGORIES.set("zen", Object.fromEntries(FUNCTIONS));
+
+function filled(alternatives: readonly string[]): string {
+  const modules = library as unknown as Record<string, Record<string, Fake>>;
+  return library.helpers.arrayElement(alternatives).replace(/#|\{(\w+)(?:\.(\w+))?\}/g, (_, name, method) => {
+    if (name === undefined) return library.string.numeric();
+    return String(method === undefined ? FUNCTIONS.get(name)!() : modules[name]![method]!());
+  });
+}
+
+/** With the seed 0, the values differ from run to run. */
+function fakerOf(seed: unknown): object {
+  const own = Math.trunc(Number(seed)) ? seededRandom(Number(seed)) : Math.random;
+  const call = (name: unknown, ...args: unknown[]): unknown => {
+    const fake = FUNCTIONS.get(String(name));
+    if (fake === undefined) throw new TypeError(`k6/x/faker has no function ${String(name)}`);
+    if (args.length < fake.length) throw new TypeError(`missing parameter of ${name}`);
+    random = own;
+    return fake(...args);
+  };
+  // Each VU has a faker, so its hundreds of functions are made only when they are read.
+  const categoryOf = (functions: object): object =>
+    new Proxy({}, { get: (_, name) => (Object.hasOwn(functions, name) ? call.bind(null, name) : undefined) });
+  const faker: Record<string, unknown> = { call };
+  for (const [name, functions] of CATEGORIES) faker[name] = categoryOf(functions);
+  return faker;
+}
+
+export function fakerModule(vu: Vu): Record<string, unknown> {
+  return {
+    default: fakerOf(vu.script.source.env["XK6_FAKER_SEED"]),
+    Faker: function (seed: unknown): object {
+      return fakerOf(seed);
+    },
+  };
+}

@@ -1,0 +1,239 @@
+// The extension `k6/x/sse`. Its `open` blocks the VU, and calls the client's handlers until the stream has ended.
+
+import { monotonicMs } from "../../../../engine/base/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
+import type { Caller } from "../../../../engine/session/call.ts";
+import { MAX_EVENT_CHARS } from "../../../../protocols/sse/event-parser.ts";
+import { resume, type Steps, suspend } from "../contract.ts";
+import { keep, storeOf } from "../http/cookies.ts";
+import { failureOf, InvalidRequest } from "../http/errors.ts";
+import { headerOf, responseHeadersOf, setHeader } from "../http/headers.ts";
+import { ScriptOperation } from "../http/operation.ts";
+import { requestOf, type ScriptRequest, Sender } from "../http/request.ts";
+import { sampleRequest } from "../http/samples.ts";
+import { MAX_DELAY_MS } from "../vu/limits.ts";
+import type { TagSet } from "../vu/tags.ts";
+import type { Vu } from "../vu/vu.ts";
+
+type Handler = (...args: unknown[]) => unknown;
+
+const METRIC = "sse_event";
+/** As Go's client does, it follows ten redirects. The agent's allow-list decides where they may lead. */
+const REDIRECTS = { max: 10, origins: { has: (origin: string) => origin.startsWith("http") } };
+const FIELD = /^(id|event|data|retry|): ?(.*)$/s;
+const NO_EVENT = { id: "", comment: "", name: "", data: "" };
+
+interface StreamRequest extends PreparedRequest {
+  /** Is given the function that ends the request as if its response were complete. */
+  onSent(end: () => void): void;
+}
+
+/** The operations of each set of tags, by their method. */
+const operations = new WeakMap<TagSet, Map<string, ScriptOperation>>();
+
+export function sseModule(vu: Vu): object {
+  const sender = new Sender(vu);
+  vu.script.metrics.getOrInsert(METRIC, { type: "counter", isTime: false });
+  return {
+    open(url: unknown, ...args: unknown[]): unknown {
+      vu.tagsFor("using sse");
+      const setUp = args.at(-1);
+      if (args.length !== 1 && args.length !== 2) throw new Error("invalid number of arguments to sse.open");
+      if (typeof setUp !== "function") throw new Error("last argument to sse.open must be a function");
+      const params = (args.length === 2 && args[0]) || {};
+      return resume(new EventStream(sender, String(url)).run(params as Record<string, unknown>, setUp as Handler));
+    },
+  };
+}
+
+function closable(http: Driver): Driver {
+  return {
+    send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
+      const call = http.send(request, sink, nowMs);
+      (request as StreamRequest).onSent(() => sink.onSettled(call.abort()));
+      return call;
+    },
+    close() {},
+  };
+}
+
+class EventStream implements Caller {
+  readonly #sender: Sender;
+  readonly #url: string;
+  readonly #epoch: number;
+  readonly #handlers = new Map<string, Handler[]>();
+  readonly #decoder = new TextDecoder();
+  /** The lines that the handlers have yet to get, in the pieces in which they came, and the start of the next line. */
+  readonly #pieces: string[] = [];
+  #unfinished = "";
+  #unreadChars = 0;
+  #event = { ...NO_EVENT };
+  #sent: { request: ScriptRequest; operation: ScriptOperation; tags: TagSet } | null = null;
+  #head: { status: number; headers: object } | null = null;
+  #error: string | null = null;
+  #isDone = false;
+  #isClosed = false;
+  #endRequest = (): void => {};
+  #wake = (): void => {};
+
+  constructor(sender: Sender, url: string) {
+    this.#sender = sender;
+    this.#url = url;
+    this.#epoch = sender.vu.loop.epoch;
+  }
+
+  *run(params: Record<string, unknown>, setUp: Handler): Steps {
+    const { vu } = this.#sender;
+    // The error is made now, because only now does the stack show the script's line.
+    const thrown = vu.script.options.throws ? new Error() : null;
+    this.#send(params);
+    // A script that retries what fails at once would otherwise never let the thread do anything else.
+    yield this.#isDone ? suspend(vu.loop.sleep(0)) : this.#wait();
+    if (this.#head === null) {
+      if (thrown !== null) throw Object.assign(thrown, { message: this.#error });
+      vu.script.logOnce("warn", `sse.open() failed: ${this.#error}`);
+      return { url: "", status: 0, headers: {}, error: this.#error };
+    }
+    try {
+      yield setUp(this.#client());
+      yield* this.#emit("open");
+      while (!this.#isClosed && !(this.#isDone && this.#pieces.length === 0)) {
+        if (this.#pieces.length === 0) yield this.#wait();
+        for (const line of this.#pieces.shift()?.split("\n") ?? []) if (!this.#isClosed) yield* this.#read(line);
+      }
+      if (this.#error !== null && !this.#isClosed) yield* this.#emit("error", errorOf(this.#error));
+    } finally {
+      this.#close();
+    }
+    return { url: this.#url, ...this.#head, error: "" };
+  }
+
+  onCapture(): void {}
+
+  onDone(_endMs: number, exchange?: Exchange): void {
+    const { request, operation } = this.#sent!;
+    const { sampler } = request.tags.table.recorder;
+    const { failure } = operation;
+    if (sampler !== null) sampleRequest(sampler, { request, hop: request, operation, exchange: exchange!, failure });
+    this.#isDone = true;
+    if (exchange!.error !== null) this.#error ??= failureOf(exchange!).message;
+    else if (this.#head === null) {
+      // The driver keeps the body of a response that is no success.
+      this.#onHead(exchange!);
+      this.#take(exchange!.body);
+    }
+    this.#wake();
+  }
+
+  /** Only a refusal by the allow-list cuts a script's iteration short. */
+  onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
+    const { vu } = this.#sender;
+    vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(this.#sent!.request.target.url.origin, refusal!) });
+  }
+
+  #send({ method = "GET", body, timeout, headers: own, tags, jar }: Record<string, unknown>): void {
+    const { vu, client } = this.#sender;
+    const text = String(body ?? "").trim() || null;
+    const request = requestOf(this.#sender, String(method).trim(), this.#url, text, { timeout, tags, headers: own });
+    const { flaw, name } = request.target.url;
+    if (flaw !== null) throw new InvalidRequest(flaw);
+    const named = request.tags.with("name", request.tags.get("name") ?? name);
+    const driver = vu.scope!.context.protocols.driverOf("http");
+    // The extension does not count a stream in http_req_failed.
+    const operation = operations
+      .getOrInsertComputed(named, () => new Map())
+      .getOrInsertComputed(
+        request.method,
+        () => new ScriptOperation(vu.scope!, closable(driver), named, request.method, null),
+      );
+    this.#sent = { request, operation, tags: named.table.isSelectedBy("url") ? named.with("url", name) : named };
+    const headers = [...request.headers];
+    if (!headerOf(headers, "Accept")) setHeader(headers, "Accept", "text/event-stream");
+    const prepared = client.prepare(request, headers, timeout ? request.timeoutMs : MAX_DELAY_MS, true);
+    const streamed: StreamRequest = {
+      ...prepared,
+      step: this,
+      cookies: {
+        headerFor: (url) => (storeOf(jar) ?? vu.cookies)?.headerFor(url) ?? null,
+        store: (url, values) => keep(storeOf(jar) ?? vu.jar(), url, values),
+      },
+      http: { ...prepared.http, version: 1.1, redirects: REDIRECTS },
+      onHead: (exchange) => this.#onHead(exchange),
+      onBody: (_exchange, bytes, from, to) => this.#take(bytes.subarray(from, to)),
+      onSent: (end) => (this.#endRequest = end),
+    };
+    vu.session!.send(operation, streamed, this, monotonicMs());
+  }
+
+  #onHead(exchange: Exchange): void {
+    this.#head = { status: exchange.status, headers: responseHeadersOf(exchange.headers?.() ?? []) };
+    this.#sent!.tags = this.#sent!.tags.with("status", String(exchange.status));
+    this.#wake();
+  }
+
+  #take(bytes: Uint8Array): void {
+    const text = this.#decoder.decode(bytes, { stream: true });
+    const end = text.lastIndexOf("\n");
+    if (end >= 0) this.#pieces.push(this.#unfinished + text.slice(0, end));
+    this.#unfinished = end >= 0 ? text.slice(end + 1) : this.#unfinished + text;
+    this.#unreadChars += text.length;
+    if (this.#unreadChars + this.#event.data.length > MAX_EVENT_CHARS) {
+      this.#error = `more than ${MAX_EVENT_CHARS / 2 ** 20} MiB of events are waiting for their handlers`;
+      // The HTTP client is still parsing.
+      queueMicrotask(() => this.#end());
+    }
+    this.#wake();
+  }
+
+  /** Unlike a browser, the extension passes on comments, and forgets the id after each event. */
+  *#read(line: string): Steps<void> {
+    this.#unreadChars -= line.length + 1;
+    const [, field, value] = FIELD.exec(line.replace(/\r$/, "")) ?? [];
+    const event = this.#event;
+    if (field === "data") event.data += `${value}\n`;
+    else if (field === "id") event.id = value!;
+    else if (field === "event") event.name = value!;
+    else if (field === "") event.comment = value!;
+    else if (line === "" || line === "\r") {
+      const { tags } = this.#sent!;
+      this.#event = { ...NO_EVENT };
+      tags.table.recorder.add(tags.slotOf(METRIC, "counter"), 1);
+      yield* this.#emit("event", { ...event, data: event.data.replace(/(?<!\n)\n+$/, "") });
+    } else if (field === undefined) yield* this.#emit("error", errorOf(`unknown event: ${line}\n`));
+  }
+
+  *#emit(name: string, ...args: unknown[]): Steps<void> {
+    this.#sender.vu.loop.markActive();
+    for (const handler of this.#handlers.get(name) ?? []) yield handler(...args);
+  }
+
+  /** The promise never settles if the iteration is interrupted. */
+  #wait(): unknown {
+    const isCurrent = (): boolean => this.#epoch === this.#sender.vu.loop.epoch;
+    return suspend(new Promise<void>((resolve) => (this.#wake = () => void (isCurrent() && resolve()))));
+  }
+
+  #client(): object {
+    return {
+      on: (name: unknown, handler: unknown): void => {
+        if (typeof handler !== "function") return;
+        this.#handlers.set(String(name), [...(this.#handlers.get(String(name)) ?? []), handler as Handler]);
+      },
+      close: () => this.#close(),
+    };
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.#end();
+  }
+
+  /** The session ends the request of an iteration that was interrupted. */
+  #end(): void {
+    if (!this.#isDone && this.#epoch === this.#sender.vu.loop.epoch) this.#endRequest();
+  }
+}
+
+function errorOf(text: string): object {
+  return { error: () => text, toString: () => text };
+}
