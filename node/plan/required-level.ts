@@ -1,5 +1,6 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
+import { newFeaturesOf } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
 /** Every plan needs this level, which is that of the previous release. Older agents may not join a swarm. */
@@ -28,7 +29,7 @@ export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
 const FEATURES: readonly Feature[] = SCRIPT_FEATURES.map((name) => ({
   name,
   level: 4,
-  isUsedBy: ({ script }) => script?.uses?.includes(name) === true,
+  isUsedBy: (plan) => newFeaturesOf(plan).includes(name),
 }));
 
 export interface RequiredLevel {

@@ -23,3 +23,8 @@ export function keepsSamples({ script }: Settings): boolean {
 export function bundleOf({ script }: Settings): string | null {
   return script?.bundle ?? null;
 }
+
+/** Returns what the code of a test uses that agents of the previous release lack. */
+export function newFeaturesOf({ script }: Pick<Plan, "script">): readonly string[] {
+  return script?.uses ?? [];
+}
