@@ -8,6 +8,7 @@ import type { Rpc } from "../../../../plan/schema/protos.ts";
 import { PREFIX_BYTES, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
 import { GrpcStream, type StreamUser } from "../../../../protocols/grpc/stream.ts";
 import { resume, type Steps } from "../contract.ts";
+import { inContext } from "../vu/metric-context.ts";
 import type { TagSet } from "../vu/tags.ts";
 import { type Channel, ChannelCall } from "./channel.ts";
 import { OVER_SEND_LIMIT } from "./invocation.ts";
@@ -51,7 +52,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     if (typeof listener !== "function")
       throw new TypeError(`handler for "${String(event)}" event isn't a callable function`);
     const listeners = this.#listeners.get(event);
-    if (listeners !== undefined) listeners.push(listener as Listener);
+    if (listeners !== undefined) listeners.push(inContext(this.channel.vu, listener as Listener));
     else this.#warn(`can't register ${String(event)} event handler: a stream has the events data, error and end`);
   }
 
