@@ -36,7 +36,7 @@ import { payloadsOf } from "../payload.ts";
 import { loadOf } from "../phases.ts";
 import { checkTarget, ensuredBy, MAX_GRACEFUL_STOP_MS, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
 import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
-import type { Script } from "../script.ts";
+import { needsJavaScript, type Script } from "../script.ts";
 import { checkKeys, DEFAULT_TIMEOUT_SECONDS, noteEarlyTemplate } from "../settings.ts";
 import type { Environment } from "../templates.ts";
 import { tlsOf } from "../tls.ts";
@@ -118,7 +118,8 @@ export async function loadWithProcessor(
   };
   const contents = { ...Object.fromEntries(files.contents), [ARTILLERY_BUNDLE]: Buffer.from(JSON.stringify(bundle)) };
   const loaded = planOf(script, at.gives(plan), withBlobs(JSON.stringify(plan), contents, maxFilesBytes), at, context);
-  const origins = survey.originsWith({ $env: system, $processEnvironment: system });
+  // A hook may rewrite any URL.
+  const origins = needsJavaScript(script) ? [] : survey.originsWith({ $env: system, $processEnvironment: system });
   return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
 }
 
