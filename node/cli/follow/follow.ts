@@ -10,7 +10,7 @@ import type { SampleSource } from "../../metrics/samples/page.ts";
 import { asPartial, exitCode, hasEnded } from "../../summary/exit-code.ts";
 import { withOutcome } from "../../summary/verdict.ts";
 import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
-import { type Progress, startProgress } from "../output/progress.ts";
+import { type Progress, startProgress, withShortfallNotes } from "../output/progress.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
 import type { MessageSource } from "./messages.ts";
@@ -97,7 +97,10 @@ export interface Follower {
  */
 export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
   const text = checkOutputs(options, options.inputs ?? [], io);
-  const progress = options.progress ?? (await startProgress(text, io, options["progress-interval"]));
+  const progress =
+    options.progress === undefined
+      ? await startProgress(text, io, options["progress-interval"])
+      : withShortfallNotes(options.progress);
   const write = (summary: Summary, code: number, hasText = true, error?: Error): Promise<void> => {
     const judged = withOutcome(summary, code, options.reasonsOf?.(summary));
     const shown = error === undefined ? judged : failedBy(judged, [error.message], (error as LoadswarmError).exitCode);

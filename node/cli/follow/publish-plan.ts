@@ -17,6 +17,7 @@ import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { PlanError } from "../../loader/plan-error.ts";
+import { LIMITS } from "../../plan/defaults.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
@@ -94,6 +95,7 @@ async function post(
     "content-type": "application/json",
     ...(key === null ? {} : { "idempotency-key": key }),
     ...(permit === null ? {} : { "loadswarm-permit": permit }),
+    ...(plan.origins?.length ? { "loadswarm-origins": plan.origins.slice(0, LIMITS.targets).join(" ") } : {}),
   };
   try {
     const sizeBytes = plan.blobs.values().reduce((sum, { length }) => sum + length, 0);
