@@ -102,7 +102,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
       ? await startProgress(text, io, options["progress-interval"])
       : withShortfallNotes(options.progress);
   const write = (summary: Summary, code: number, hasText = true, error?: Error): Promise<void> => {
-    const judged = withOutcome(summary, code, options.reasonsOf?.(summary));
+    const judged = withOutcome(withUnsentVariables(summary, io.env), code, options.reasonsOf?.(summary));
     const shown = error === undefined ? judged : failedBy(judged, [error.message], (error as LoadswarmError).exitCode);
     return writeOutputs(shown, { ...options, hasText, followsProgress: true }, io);
   };
@@ -158,6 +158,13 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     return code;
   };
   return { note: (text) => progress.note(text), finish };
+}
+
+/** Only this command can tell which of the variables that the test missed were there to be sent. */
+function withUnsentVariables(summary: Summary, env: Io["env"]): Summary {
+  // The variables of loadswarm itself are never meant for a test.
+  const names = summary.unsetVariables?.filter((name) => env[name] !== undefined && !name.startsWith("LOADSWARM_"));
+  return names?.length ? { ...summary, unsentVariables: names } : summary;
 }
 
 /** Explains why a known run can no longer be followed. Agents that came back without it are as gone as silent ones. */

@@ -14,6 +14,7 @@ import { commandText } from "../../client/command-text.ts";
 import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
 import { warn } from "../warnings.ts";
 import type { RunSource } from "./follow.ts";
 import type { LogPage } from "./script-log.ts";
@@ -95,8 +96,9 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       },
     },
     async setupData() {
-      const { data } = await caller({ method: "GET", path: `${runPath(run)}/setup` });
-      return typeof data === "string" ? data : null;
+      const limits = { timeoutMs: SAMPLES_TIMEOUT_MS, maxResponseBytes: MAX_UNPACKED_BYTES + '{"data":}'.length };
+      const { data = null } = await caller({ method: "GET", path: `${runPath(run)}/setup`, ...limits });
+      return data === null ? null : JSON.stringify(data);
     },
     isOutOfReach: () => client.isOutOfReach,
     summary: () => fetchSummary(caller, run),
