@@ -21,6 +21,7 @@ import type { FetchUrl } from "./compile/imports.ts";
 import { type Distribution, distributionIn } from "./distribution.ts";
 import type { InitOutput } from "./init-job.ts";
 import { initialise } from "./initialise.ts";
+import { withNewFeatures } from "./new-features.ts";
 import { OpenedFiles } from "./opened-files.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
@@ -69,12 +70,8 @@ export async function loadScript(
 ): Promise<LoadedScript> {
   const { isConfined = false, mustRepeat = isConfined, archive } = loadOptions;
   const warnOf: Warn = (message) => context.warn({ file, message });
-  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, checkExtensions } = await initScript(
-    file,
-    flags,
-    context,
-    loadOptions,
-  );
+  const script = await initScript(file, flags, context, loadOptions);
+  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, checkExtensions } = script;
   return namingScript(file, () => {
     if (init.unsteady.length > 0 && archive === undefined)
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
@@ -91,7 +88,7 @@ export async function loadScript(
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays({ bundle, opened: opened.contents }, init, warnOf);
     const parts = { name, env, options, functions, metrics, ...withRows };
-    const loaded = planOf(file, parts, warnOf);
+    const loaded = planOf(file, parts, script, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
       "setup",
@@ -108,7 +105,7 @@ export async function loadScript(
   });
 }
 
-export interface InitialisedScript extends Pick<CompiledScript, "checkExtensions"> {
+export interface InitialisedScript extends Pick<CompiledScript, "checkExtensions" | "extensionsOf"> {
   readonly init: InitOutput;
   /** The JSON text of the compiled script. */
   readonly bundle: string;
@@ -155,7 +152,7 @@ export async function initScript(
       return { init, compiled, uses, listed };
     },
   });
-  const { bundle, files, checkExtensions } = compiled;
+  const { bundle, files, checkExtensions, extensionsOf } = compiled;
   if (init.abortReason !== null)
     throw new LoadswarmError("SCRIPT_ABORTED", `${file} aborted the test: ${init.abortReason}`, "");
   const env = { ...picked(system, init.read), ...listed };
@@ -174,6 +171,7 @@ export async function initScript(
     computesNames,
     sources,
     checkExtensions,
+    extensionsOf,
   };
 }
 
@@ -203,9 +201,9 @@ function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn):
   );
 }
 
-function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan, "files"> {
+function planOf(file: string, parts: ScriptParts, script: InitialisedScript, warnOf: Warn): Omit<LoadedPlan, "files"> {
   const { document, blobs } = documentOf(parts, warnOf);
-  const parsed = parsePlan(JSON.stringify(document));
+  const parsed = parsePlan(JSON.stringify(withNewFeatures(document, script)));
   if (!parsed.ok)
     throw refused(
       file,

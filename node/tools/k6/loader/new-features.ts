@@ -1,0 +1,25 @@
+// Finds what a script uses that agents of the previous release lack, so that only such a script leaves them out.
+
+import type { ScriptFeature } from "../../../plan/required-level.ts";
+import type { CompiledScript } from "./compile/compile.ts";
+import type { Entries } from "./options/values.ts";
+
+interface Compiled extends Pick<CompiledScript, "extensionsOf"> {
+  /** The JSON text of the compiled script. */
+  readonly bundle: string;
+}
+
+/** A call that this misses throws on such an agent. */
+const QUERY = /\bhttp\w*(?:\.query\b|, \\"query\\")|\\"k6\/http\\"\)\[\\"query\\"\]/;
+
+/** Returns the plan's document with `script.uses`, if there is anything to list. */
+export function withNewFeatures(document: Entries, compiled: Compiled): Entries {
+  const { script, scenarios } = document as { script: Entries; scenarios: Record<string, { exec: string }> };
+  const { features = [], httpDebug, httpDebugRedact } = script["options"] as Entries;
+  const functions = [...Object.values(scenarios).map(({ exec }) => exec), "setup", "teardown"];
+  const uses: ScriptFeature[] = compiled.extensionsOf(functions);
+  if ((features as string[]).includes("async-metric-context")) uses.push("async-metric-context");
+  if (httpDebug && httpDebugRedact === true) uses.push("httpDebugRedact");
+  if (QUERY.test(compiled.bundle)) uses.push("http.query()");
+  return uses.length === 0 ? document : { ...document, script: { ...script, uses } };
+}
