@@ -71,7 +71,11 @@ export class RunSupport {
     });
     this.work = new RunWork({
       preparations: this.preparations,
-      engine: this.setupResults,
+      engine: {
+        prepare: () => engine.prepare(),
+        preloadFlows: (plan) => engine.preloadFlows(plan),
+        runPhase: this.setupResults.runPhase,
+      },
       log,
       nowMs,
       record: (run) => shell.machine.runs.get(run),
