@@ -1,0 +1,177 @@
+// Runs generated scripts with real k6, in one process and on three agents, and compares what the target receives.
+// `SCRIPT_SEEDS=1-200` or `SCRIPT_SEEDS=7,31` chooses other seeds. The last test takes the swarm apart.
+
+import assert from "node:assert/strict";
+import { execFile, spawnSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { promisify } from "node:util";
+import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
+import { EXIT } from "../../../../node/common/errors.ts";
+import { AgentProcesses } from "../../../support/agents.ts";
+import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
+import { until } from "../../../support/until.ts";
+import { violationsOf } from "./properties.ts";
+import { generate } from "./script.ts";
+import { startTarget } from "./target.ts";
+
+const SEEDS = (process.env.SCRIPT_SEEDS ?? "1-3,51").split(",").flatMap((part) => {
+  const [first, last = first] = part.split("-").map(Number);
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+});
+const k6Missing = spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/run gets it from conda-forge)";
+
+const folder = temporaryFolder();
+const target = await startTarget();
+const processes = new AgentProcesses();
+const agents = [];
+
+async function startAgent(workers = 1) {
+  const join = agents.filter(({ alive }) => alive).map(({ listen }) => listen);
+  const flags = ["--allow-scripts", "--workers", String(workers)];
+  agents.push(
+    await processes.start({ env: withoutSettings(process.env), name: `agent-${agents.length}`, join, flags }),
+  );
+}
+
+before(async () => {
+  for (const workers of [1, 1, 2]) await startAgent(workers);
+  for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
+});
+after(async () => {
+  await processes.killAll();
+  target.close();
+  rmSync(folder, { recursive: true });
+});
+
+function written(name: string, source: string): string {
+  writeFileSync(join(folder, `${name}.js`), source);
+  return join(folder, `${name}.js`);
+}
+
+async function receivedFrom(...args: string[]) {
+  const { flags, received } = target.newRun();
+  const { code, stdout, stderr } = await loadswarm(...args, ...flags);
+  // A busy machine may fail to send some of the load in time, which only the count of iterations shows.
+  assert.ok(code === 0 || code === EXIT.rateNotMet, `exit code ${code}\n${stdout}${stderr}`);
+  return { ...received, hasLostLoad: code !== 0 };
+}
+
+describe(
+  "a generated script sends what it sends under k6",
+  { concurrency: 4, skip: !process.env.CI && k6Missing },
+  () => {
+    for (const seed of SEEDS) {
+      it(`seed ${seed}`, async (t) => {
+        assert.ok(!k6Missing, String(k6Missing));
+        const script = generate(seed);
+        const file = written(`seed-${seed}`, script.source);
+        const { flags, received: ofK6 } = target.newRun();
+        const runs = [
+          promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...flags, file]),
+          receivedFrom("run", file, "--workers", "2"),
+          receivedFrom(...(seed % 2 === 0 ? ["publish"] : ["k6", "run"]), file, "--to", agents[seed % 3].apiUrl),
+        ];
+        // A seed that fails must not leave its processes to compete with those of the next.
+        await Promise.allSettled(runs);
+        const [, alone, shared] = await Promise.all(runs);
+        t.diagnostic(`iterations: ${[ofK6, alone, shared].map(({ iteration }) => iteration.length).join(", ")}`);
+        const violations = Object.entries({ k6: ofK6, "one process": alone, "three agents": shared }).flatMap(
+          ([place, received]) => violationsOf(script, place, received, ofK6).map((property) => `${place}: ${property}`),
+        );
+        assert.ok(violations.length === 0, `${violations.join("\n")}\n${JSON.stringify(script.options)}`);
+      });
+    }
+  },
+);
+
+/** Each iteration reports its keys, the instance of the script that it runs in, and whether that has logged in. */
+const scriptOf = (scenarios, pause: number) => `import { sleep } from "k6";
+  import exec from "k6/execution";
+  import http from "k6/http";
+  export const options = ${JSON.stringify({ scenarios })};
+  const instance = Math.random();
+  let logins = 0;
+  export default function () {
+    if (__ITER === 0) logins++;
+    const values = { name: exec.scenario.name, vu: __VU, iter: __ITER, own: exec.vu.iterationInScenario, instance, logins };
+    http.post(__ENV.TARGET + "/iteration", JSON.stringify(values));
+    sleep(${pause});
+  }`;
+const countOf = (all, keyOf) => new Set(all.map(keyOf)).size;
+
+describe("every command", { concurrency: true }, () => {
+  const step = (target: number) => [
+    { target, duration: "0s" },
+    { target, duration: "1s" },
+  ];
+  // The last ramp would reach a fourth VU only at its end.
+  const stages = [...step(3), ...step(0), ...step(3), { target: 4, duration: "1s" }];
+  const scenarios = {
+    waves: { executor: "ramping-vus", startVUs: 0, stages, gracefulStop: "1s" },
+    later: { executor: "per-vu-iterations", vus: 3, iterations: 2, startTime: "5s" },
+  };
+  const file = written("waves", scriptOf(scenarios, 0.2));
+  for (const [words, isShared] of [
+    ["run", false],
+    ["k6 run", false],
+    ["publish", true],
+  ]) {
+    it(`${words} ramps as k6 does, and keeps a VU through ramps and later scenarios`, async () => {
+      const { iteration } = await receivedFrom(
+        ...words.split(" "),
+        file,
+        ...(isShared ? ["--to", agents[0].apiUrl] : []),
+      );
+      assert.deepEqual(new Set(iteration.map(({ vu, logins }) => `${vu} ${logins}`)), new Set(["1 1", "2 1", "3 1"]));
+      assert.equal(
+        countOf(iteration, ({ instance }) => instance),
+        3,
+      );
+      assert.equal(
+        countOf(iteration, ({ vu, iter }) => `${vu} ${iter}`),
+        iteration.length,
+      );
+    });
+  }
+});
+
+it("no key is sent twice when an agent joins and another crashes, and a VU that has moved logs in again", async () => {
+  const scenarios = {
+    closed: { executor: "constant-vus", vus: 12, duration: "5m" },
+    open: { executor: "constant-arrival-rate", rate: 40, duration: "5m", preAllocatedVUs: 24 },
+    fixed: { executor: "per-vu-iterations", vus: 12, iterations: 1000 },
+  };
+  const { flags, received } = target.newRun();
+  const all = received.iteration;
+  const file = written("moves", scriptOf(scenarios, 0.2));
+  const published = await loadswarm("publish", file, "--detach", "--to", agents[0].apiUrl, ...flags);
+  assert.equal(published.code, 0, published.stderr);
+  const instancesIn = (name: string) =>
+    countOf(
+      all.filter((one) => one.name === name),
+      ({ instance }) => instance,
+    );
+  const afterMoves = async (change: () => unknown) => {
+    const before = Object.keys(scenarios).map((name) => [name, instancesIn(name)]);
+    await change();
+    await until("VUs of each scenario have moved", () => before.every(([name, count]) => instancesIn(name) > count));
+    const sent = all.length;
+    await until("more iterations have run", () => all.length > sent + 300);
+  };
+  await until("all VUs run", () => instancesIn("closed") >= 12 && instancesIn("fixed") >= 12);
+  await afterMoves(() => startAgent());
+  await afterMoves(() => agents[1].kill());
+
+  assert.equal(
+    countOf(all, ({ vu, iter }) => `${vu} ${iter}`),
+    all.length,
+  );
+  assert.equal(
+    countOf(all, ({ vu, own }) => `${vu} ${own}`),
+    all.length,
+  );
+  assert.deepEqual(new Set(all.map(({ logins }) => logins)), new Set([1]));
+  assert.ok(all.every(({ name, iter }) => name !== "fixed" || iter < 1000));
+});
