@@ -6,6 +6,7 @@ import type { Plan, Scenario } from "../../../../plan/types.ts";
 import { asK6Writes, derivedOptions } from "../../plan/options.ts";
 import { idsOf } from "../vu/ids.ts";
 import { METADATA } from "../vu/metadata.ts";
+import { TAG_VALUES } from "../vu/metric-context.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";
 import { tagValueOf } from "../vu/tags.ts";
@@ -156,6 +157,7 @@ function tagsOf(vu: Vu): object {
     vu.scope!.tags.tags.map(({ name, value }) => [name, value]),
   );
   Object.defineProperty(values, "group", { enumerable: true, configurable: true, get: () => vu.group });
+  TAG_VALUES.set(vu, values);
   const set = (name: string, value: string): true => {
     if (name === "group") vu.enterGroup(value);
     else vu.tags = vu.tags!.with(name, value);
