@@ -33,13 +33,22 @@ export class Circuits {
   async serve(): Promise<void> {
     const { circuitRelayServer } = await import("@libp2p/circuit-relay-v2");
     const reservations = { maxReservations: MAX_RESERVATIONS, applyDefaultLimit: false };
-    await this.#run(circuitRelayServer({ reservations, maxInboundHopStreams: MAX_CONNECTIONS })(this.#components));
+    const streams = {
+      maxInboundHopStreams: MAX_CONNECTIONS,
+      maxOutboundHopStreams: MAX_CONNECTIONS,
+      maxOutboundStopStreams: MAX_CONNECTIONS,
+    };
+    await this.#run(circuitRelayServer({ reservations, ...streams })(this.#components));
   }
 
   /** Lets the host dial and accept relayed connections. */
   enable(): Promise<CircuitTransport> {
     return (this.#transport ??= import("@libp2p/circuit-relay-v2").then(async ({ circuitRelayTransport }) => {
       const transport = circuitRelayTransport({ reservationConcurrency: 3 })(this.#components) as CircuitTransport;
+      // The transport opens one stream to the relay for each circuit, with the options of the dial. libp2p allows 64.
+      const dial = transport.dial.bind(transport);
+      transport.dial = (address, options) =>
+        dial(address, Object.assign({ maxOutboundStreams: MAX_CONNECTIONS }, options));
       await this.#run(transport);
       this.#components.transportManager.add(transport);
       return transport;
