@@ -190,6 +190,8 @@ export interface Summary {
   targets?: string[];
   /** `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. It is absent if none was. */
   agents: { planned: number; reported: number; lost: number; coverage: number; shortOfCpu?: string[] };
+  /** This lists up to 200 lost agents, whose results are missing from `afterSeconds` on, for at most `maxSeconds`. */
+  unreported?: { agent: string; afterSeconds: number; maxSeconds: number }[];
   /**
    * While the run is running, this lists its 200 busiest agents, the busiest first. `load` is the utilisation of an
    * agent's busiest load thread in the last second, from 0 to 1.

@@ -53,6 +53,7 @@ import { countOf } from "./readings.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
 import { SUMMARY_TOOLS } from "./tools.ts";
+import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { zonesOf } from "./zones.ts";
 
@@ -129,6 +130,7 @@ export function summarise(
     ...unsetVariablesOf(merged),
     ...((!isFinal(clock) || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
+    ...unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, isFinal(clock)),
     ...(!isFinal(clock) && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
@@ -373,6 +375,10 @@ function agentsOf(
 
 function takingPart(members: Members, { startAtMs, elapsedMs }: Clock): MemberRecord[] {
   return elapsedMs > 0 ? members.during(startAtMs, startAtMs + elapsedMs) : [];
+}
+
+function silentOf(members: Members, clock: Clock, done: ReadonlySet<MemberId>, rest: AddedUp): MemberRecord[] {
+  return takingPart(members, clock).filter(({ id }) => !done.has(id) && !rest.reported.has(id));
 }
 
 function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["agents"], "shortOfCpu"> {

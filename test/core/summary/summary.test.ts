@@ -234,6 +234,7 @@ describe("agents", () => {
     ];
     const found = summary([counted("a", 1), counted("left", 1), counted("crashed", 1)], END + 5000, RUN, members);
     assert.deepEqual(found.agents, { planned: 4, reported: 3, lost: 2, coverage: 0.75 });
+    assert.deepEqual(found.unreported, [{ agent: "b", afterSeconds: 0, maxSeconds: 10 }]);
   });
 
   it("a member without a final report is lost once the run has closed, even if no view has removed it", () => {
