@@ -9,7 +9,7 @@ import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { needsPreparation } from "../core/runs/phase-record.ts";
-import { runStateAt } from "../core/runs/run-record.ts";
+import { isActive, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
@@ -59,6 +59,7 @@ import { AgentMessages } from "./runs/messages.ts";
 import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
+import type { StateFile } from "./runtime/state-file.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
 import { ownVersion } from "./version.ts";
@@ -117,6 +118,7 @@ export class Agent {
   readonly #clock: SwarmClock;
   readonly #guard: TargetGuard;
   readonly #config: CheckedConfig;
+  readonly #stateFile: StateFile | null;
   #support: RunSupport | null = null;
   #loadingSupport: Promise<RunSupport> | null = null;
   #history: History | null = null;
@@ -135,7 +137,9 @@ export class Agent {
     member: MemberId,
     log: Logger,
     operators: Operators,
+    stateFile: StateFile | null = null,
   ) {
+    this.#stateFile = stateFile;
     this.member = member;
     this.log = log;
     this.#config = config;
@@ -186,6 +190,7 @@ export class Agent {
         this.#engine.setClockOffset(offsetMs);
       },
       event: (event) => this.#event(event),
+      store: (state) => stateFile?.write(state),
       runEffect: (effect) => void this.support().then(({ work }) => work.take(effect)),
       broken: (error) => this.#broken(error),
     });
@@ -215,7 +220,10 @@ export class Agent {
     const { Mesh } = await import("../mesh/mesh.ts");
     const { listen, advertise, join, joinNames, swarmKey } = config;
     const mesh = await Mesh.create({ listen, advertise, join, joinNames, swarmKey, log, operators });
-    const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators);
+    const { StateFile } = await import("./runtime/state-file.ts");
+    const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
+    const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
+    const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
     await Promise.all([agent.support(), agent.#loadHistory(), agent.samples.serve(), agent.messages.serve()]).catch(
       async (cause: unknown) => {
         await agent.close();
@@ -530,6 +538,11 @@ export class Agent {
     return this.#shell.machine.hasQuorum();
   }
 
+  /** Counts the active runs of a swarm that this agent cannot join, or does not join because it has runs of its own. */
+  otherSwarmRuns(): number {
+    return this.runs().filter(({ otherSwarm }) => otherSwarm).length;
+  }
+
   /** Returns the factor by which this agent stretches its timeouts because members are or just were short of CPU. */
   slowdown(): number {
     return this.#shell.slowdown().factor;
@@ -546,6 +559,7 @@ export class Agent {
         state: runStateAt(run, now),
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),
+        ...(!this.#shell.machine.runs.isOurs(run) && isActive(run, now) && { otherSwarm: true as const }),
       }))
       .reverse();
   }
@@ -577,6 +591,7 @@ export class Agent {
   /** Shuts this agent down immediately, without handing its share over. */
   async close(): Promise<void> {
     this.#shell.stop();
+    this.#stateFile?.close();
     this.#support?.close();
     this.#history?.close();
     await this.#engine.close();
@@ -598,6 +613,7 @@ export class Agent {
       startLeadMs: this.#startLeadMs,
       startsCold: true,
       level: PROTOCOL_LEVEL,
+      ...(this.#stateFile?.inherited && { inherited: this.#stateFile.inherited }),
     };
   }
 

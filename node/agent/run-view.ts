@@ -12,6 +12,8 @@ export interface RunView {
   readonly startsAt: string | null;
   /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
+  /** This is present while the run is active in a swarm that this agent is no part of. */
+  readonly otherSwarm?: true;
   /** These six are present once the final summary is known. `p95` is that of the request duration, in milliseconds. */
   readonly verdict?: Summary["verdict"];
   readonly outcome?: Outcome;

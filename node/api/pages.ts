@@ -3,6 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { printable } from "../common/printable.ts";
+import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../common/swarm-advice.ts";
 import { withoutSamples } from "../summary/failures.ts";
 import { percent } from "../summary/format.ts";
 import { html, type Markup } from "../summary/markup.ts";
@@ -61,12 +62,19 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   );
 }
 
+function troublesOf(agent: Agent): string[] {
+  return [
+    ...(agent.hasQuorum() ? [] : [NO_QUORUM, NO_QUORUM_ADVICE]),
+    ...(agent.otherSwarmRuns() === 0 ? [] : [`two swarms: ${TWO_SWARMS}`, TWO_SWARMS_ADVICE]),
+  ];
+}
+
 function frontText(agent: Agent): string {
   const names = agent.members().map(({ name, state }) => (state === "unreachable" ? `${name} (unreachable)` : name));
   const lines = [
     `loadswarm agent ${agent.member}`,
     `swarm of ${names.length}: ${names.join(", ")}`,
-    ...(agent.hasQuorum() ? [] : [NO_QUORUM]),
+    ...troublesOf(agent),
     "",
     "API: /api/v1/openapi.json",
   ];
@@ -109,7 +117,7 @@ function overview(agent: Agent): Markup[] {
   const hidden = members.length - memberRows.length;
   return [
     html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
-    ...(agent.hasQuorum() ? [] : [html`<p class="bad">${NO_QUORUM}</p>`]),
+    ...troublesOf(agent).map((text) => html`<p class="bad">${text}</p>`),
     ...(runs.length === 0
       ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
       : []),

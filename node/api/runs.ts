@@ -73,6 +73,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       return {
         self: agent().member,
         quorum: agent().hasQuorum(),
+        otherSwarmRuns: agent().otherSwarmRuns(),
         slowedBy: agent().slowdown(),
         view: { members: members.length },
         members,

@@ -12,6 +12,8 @@ export interface Status {
   readonly members: number;
   readonly unreachable: number;
   readonly quorum: boolean;
+  /** This counts the active runs that belong to another swarm. */
+  readonly otherSwarmRuns: number;
   /** The console offers these agents if its own stops responding. */
   readonly others: readonly { readonly name: string; readonly api: string }[];
   readonly readOnly: boolean;

@@ -5,6 +5,7 @@ import "./style.css";
 import { render, type VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import type { Status } from "../common/console-api.ts";
+import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../common/swarm-advice.ts";
 import type { ApiError } from "./base/api.ts";
 import { linkTo, useRoute, useTheme } from "./base/browser.ts";
 import { Badge, Empty, Notice, Problems, Tabs } from "./base/parts.tsx";
@@ -51,7 +52,14 @@ function Console(): VNode {
         <div role="alert">
           {error !== null && <Disconnected error={error} status={status} />}
           {error === null && status?.quorum === false && (
-            <Notice tone="bad">No quorum: this agent cannot reach a majority of the swarm, and sends no load.</Notice>
+            <Notice tone="bad">
+              No quorum: this agent cannot reach a majority of the swarm, and sends no load. {NO_QUORUM_ADVICE}
+            </Notice>
+          )}
+          {error === null && status !== null && status.otherSwarmRuns > 0 && (
+            <Notice tone="bad">
+              Two swarms: {TWO_SWARMS} {TWO_SWARMS_ADVICE}
+            </Notice>
           )}
         </div>
         {status !== null && <View key={place} route={route} status={status} />}
@@ -61,10 +69,11 @@ function Console(): VNode {
   );
 }
 
-function Health({ status: { members, unreachable, quorum }, isConnected }: { status: Status; isConnected: boolean }) {
+function Health({ status, isConnected }: { status: Status; isConnected: boolean }) {
+  const { members, unreachable, quorum, otherSwarmRuns } = status;
   if (!isConnected) return <Badge text="disconnected" tone="bad" />;
   const text = counted(members, "agent") + (unreachable === 0 ? "" : `, ${number(unreachable)} unreachable`);
-  return <Badge text={text} tone={!quorum ? "bad" : unreachable > 0 ? "warn" : "good"} />;
+  return <Badge text={text} tone={!quorum || otherSwarmRuns > 0 ? "bad" : unreachable > 0 ? "warn" : "good"} />;
 }
 
 function Disconnected({ error, status }: { error: ApiError; status: Status | null }): VNode {

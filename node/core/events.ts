@@ -9,7 +9,18 @@ import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Frame } from "./frame.ts";
-import type { LineageId, LogLine, MemberId, MemberRecord, Phase, PhaseOutcome, RunId, RunRecord } from "./records.ts";
+import type {
+  LineageId,
+  LogLine,
+  MemberId,
+  MemberRecord,
+  Phase,
+  PhaseOutcome,
+  Predecessor,
+  RunId,
+  RunRecord,
+} from "./records.ts";
+import type { StableState } from "./stable-state.ts";
 import type { Summary } from "./summary-type.ts";
 
 /** An agent describes itself with these values when it starts. */
@@ -30,6 +41,8 @@ export interface SelfDescription {
   readonly startsCold?: boolean;
   /** This is the agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
+  /** This is present if a process that was killed during a run has left its state, with a signature for each of its agents. */
+  readonly inherited?: { readonly state: StableState; readonly predecessors: readonly Predecessor[] };
 }
 
 /** This pairs a member of the agreed view with its current share of the rate, from 0 to 1. */
@@ -183,6 +196,10 @@ export type Effect =
   | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
   /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
   | { readonly kind: "release"; readonly run: RunId }
+  /** The shell replaces the stable state before it executes the next effect. If it cannot, it must void the old one. */
+  | { readonly kind: "store"; readonly state: StableState | null }
+  /** This agent has restarted so often that it waits before it asks for a share. */
+  | { readonly kind: "joinPostponed"; readonly restarts: number; readonly forMs: number }
   | { readonly kind: "reply"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }
   /** The graceful leave is complete, so the shell may close the links. */

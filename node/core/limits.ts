@@ -366,6 +366,19 @@ export const DAMPING = {
   maxMs: 8000,
 } as const;
 
+/** These values set how long an agent that is killed repeatedly during a run waits before it joins. */
+export const RESTART_DAMPING = {
+  /** Each restart counts for this long. With less than a few times `maxMs`, the waits would let the count start again. */
+  memoryMs: 300_000,
+  /** This many restarts cause no delay. */
+  free: 2,
+  /** The next restart delays the join by this much, and each further one doubles the delay up to `maxMs`. */
+  firstMs: 10_000,
+  maxMs: 60_000,
+} as const;
+/** A restarted agent keeps this many predecessors that no view is known to list. With fewer, a crash loop could lose a vote. */
+export const RECENT_PREDECESSORS = 3;
+
 /**
  * One worker thread is worth this many units of weight in a view. Views compare whole numbers, and weights change in
  * steps of a tenth.

@@ -27,6 +27,7 @@ import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
 import { Phases } from "./phases/phases.ts";
 import type { LineageId, LogLine, MemberId, RunId } from "./records.ts";
+import { Restarts } from "./restart/restarts.ts";
 import { Results } from "./results/results.ts";
 import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
@@ -63,6 +64,7 @@ export class SwarmMachine {
   readonly #phases: Phases;
   readonly #weightController: WeightController;
   readonly #warmUp: WarmUp;
+  readonly #restarts: Restarts;
   #nowMs: number;
   #wakeAtMs = NEVER;
   /** Work on runs, results or leaving is next due at this swarm time. Membership and gossip have their own timers. */
@@ -72,12 +74,13 @@ export class SwarmMachine {
   #roundTripMs = 0;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables) {
-    const { startLeadMs, startsCold = false, level = 0, ...description } = self;
+    const { startLeadMs, startsCold = false, level = 0, inherited, ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
     const incarnation = firstIncarnation(level);
     const record = { ...description, incarnation, state: "alive", view: 0, fromMs: NEVER, untilMs: NEVER } as const;
-    this.#membership = new Membership(record, this.#out, this.#nowMs, tables);
+    const own = inherited === undefined ? record : { ...record, predecessors: inherited.predecessors };
+    this.#membership = new Membership(own, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
     const isReady = (run: RunId): boolean =>
@@ -94,6 +97,7 @@ export class SwarmMachine {
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
+    this.#restarts = new Restarts(this.#out, this.#membership, this.runs, inherited?.state ?? null);
     this.#publisher = new Publisher(self.id, startLeadMs, this.runs, this.#membership);
     this.#quorumGate = new QuorumGate(self.id, this.#membership, this.#results, startsCold);
     const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
@@ -391,11 +395,14 @@ export class SwarmMachine {
       this.#weightController.beforeJoinRequest(this.#nowMs);
       this.#membership.requestJoin();
     }
+    this.#restarts.resume(this.#nowMs);
     for (const gone of this.#membership.takeGone()) this.#results.linkDown(gone);
     this.#beginWindow(localMs);
     this.#assignments.renewLease(this.#time, this.#nowMs);
     if (this.#nowMs >= this.#dueMs) this.#doWhatIsDue(localMs);
     this.#gossip.turn(localMs, localMs - dueMs);
+    // The agent may have founded a lineage in this turn, which has no run.
+    this.#restarts.store(idle || this.#activity(DISSOLVE_PREPARING_MS) !== 2, this.#nowMs);
     this.#scheduleWake(localMs);
   }
 

@@ -28,6 +28,11 @@ export class Outbox {
     this.#effects.push(effect);
   }
 
+  /** Adds an effect that must be complete before any other of this event begins. */
+  pushFirst(effect: Effect): void {
+    this.#effects.unshift(effect);
+  }
+
   send(to: MemberId, frame: Frame): void {
     this.push({ kind: "send", to, frame });
   }

@@ -38,6 +38,14 @@ export interface MemberRecord {
    * view.
    */
   readonly untilMs: number;
+  /** These agents ran in the member's place before it and are dead. The list is absent unless it restarted during a run. */
+  readonly predecessors?: readonly Predecessor[];
+}
+
+export interface Predecessor {
+  readonly id: MemberId;
+  /** This was made with the predecessor's key and names the member. The core only carries it, and node/wire checks it. */
+  readonly signature: string;
 }
 
 /** A lineage is one swarm's succession of views. Its id is 16 hexadecimal digits derived from its founder's id. */

@@ -50,6 +50,9 @@ const LINK_POLL_MS = 500;
 
 export class Mesh implements Network {
   readonly self: string;
+  readonly key: Ed25519PrivateKey;
+  /** No other process in this network namespace can listen on this address. It is null if the system chose the port. */
+  boundTo: string | null = null;
   readonly addresses: readonly string[];
   readonly blobs: BlobStreams;
   readonly calls: Calls;
@@ -86,6 +89,7 @@ export class Mesh implements Network {
     this.#limits = limits;
     this.#admission = admission;
     this.self = host.peerId.toString();
+    this.key = key;
     this.#signed = new SignedMembers(this.self, key);
     this.addresses = withAdvertised(advertisedAddresses(host.getMultiaddrs().map(String)), options.advertise ?? null);
     this.#links = new Links(host, {
@@ -134,6 +138,7 @@ export class Mesh implements Network {
         },
       );
       const mesh: Mesh = new Mesh(libp2p, key, limits, admission, options);
+      if (port !== 0) mesh.boundTo = multiaddrOf(ip, port);
       return mesh;
     } catch (cause) {
       const hint = "choose another address with --listen HOST:PORT, or use port 0 for any free port";

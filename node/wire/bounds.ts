@@ -5,7 +5,16 @@
 
 import protobuf from "protobufjs";
 import { MAX_RECEIPTS } from "../core/frame.ts";
-import { FORGOTTEN_KEPT, FRAME_LISTS, HANDOVER, LOGS, MAX_ABSENCES, MEMBERS_KEPT } from "../core/limits.ts";
+import {
+  CHAIN_KEPT,
+  FORGOTTEN_KEPT,
+  FRAME_LISTS,
+  HANDOVER,
+  LOGS,
+  MAX_ABSENCES,
+  MEMBERS_KEPT,
+  RECENT_PREDECESSORS,
+} from "../core/limits.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
@@ -72,6 +81,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.ballots": FRAME_LISTS.ballots,
   "Frame.suspicions": FRAME_LISTS.suspicions,
   "Frame.commits": FRAME_LISTS.commits,
+  "Member.predecessors": CHAIN_KEPT + RECENT_PREDECESSORS + 1,
   "Chain.commits": 64,
   "View.members": MEMBERS_KEPT,
   "Change.removed": MAX_POSITIONS,

@@ -2,7 +2,19 @@
 
 import type { MemberRecord } from "../core/records.ts";
 import { MAX_WORKERS } from "./bounds.ts";
-import { bytes, choice, count, identifier, instant, invalid, type Loose, number, text, texts } from "./check.ts";
+import {
+  bytes,
+  choice,
+  count,
+  identifier,
+  instant,
+  invalid,
+  type Loose,
+  messages,
+  number,
+  text,
+  texts,
+} from "./check.ts";
 import { type Authority, SIGNATURE_BYTES } from "./signing.ts";
 
 const STATES = ["alive", "left", "lost"] as const;
@@ -47,7 +59,12 @@ export function* membersFromWire(
 }
 
 function memberFromWire(wire: Loose): MemberRecord {
+  const predecessors = messages(wire, "predecessors").map((one) => ({
+    id: identifier(one, "id"),
+    signature: text(one, "signature"),
+  }));
   return {
+    ...(predecessors.length > 0 && { predecessors }),
     id: identifier(wire, "id"),
     incarnation: count(wire, "incarnation"),
     state: choice(wire, "state", STATES),

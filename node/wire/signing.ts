@@ -2,17 +2,20 @@
 //
 // A member's id is its libp2p peer id, which contains its Ed25519 public key, so any agent can verify a record. The
 // signature does not cover what is derived from agreed views: when the member's share starts and ends, and that it was
-// lost.
+// lost. A member that has restarted also shows a signature of each predecessor, so that no peer can claim another's vote.
 
 import { hash } from "node:crypto";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { peerIdFromPublicKey, peerIdFromString } from "@libp2p/peer-id";
-import type { MemberId, MemberRecord } from "../core/records.ts";
+import type { MemberId, MemberRecord, Predecessor } from "../core/records.ts";
 
 export const SIGNATURE_BYTES = 64;
 
 /** The signature cache holds twice as many entries as the core keeps members: each can sign as alive and as leaving. */
 const MAX_CACHED_SIGNATURES = 20_000;
+
+/** A predecessor's signature travels in the record, so the cache only notes that it is valid. */
+const NO_SIGNATURE = new Uint8Array(0);
 
 /** Provides and verifies the signatures of member records. */
 export interface Authority {
@@ -28,6 +31,11 @@ export interface Authority {
 export function signMember(record: MemberRecord, key: Ed25519PrivateKey): Uint8Array {
   // The type allows a promise for remote keys, but an in-process Ed25519 key signs synchronously.
   return key.sign(Buffer.from(payloadOf(record, record.state === "left"))) as Uint8Array;
+}
+
+/** Signs, with the key of a dead agent, that the agent `successor` takes its place. */
+export function signSuccessor(successor: MemberId, key: Ed25519PrivateKey): string {
+  return Buffer.from(key.sign(Buffer.from(successorPayloadOf(successor))) as Uint8Array).toString("base64");
 }
 
 /**
@@ -65,11 +73,27 @@ export class SignedMembers implements Authority {
   }
 
   verify(record: MemberRecord, signature: Uint8Array): boolean {
+    if (!this.#isSigned(record, signature)) return false;
+    if (record.predecessors?.every((one) => this.#hasSigned(one, record.id)) ?? true) return true;
+    this.refused++;
+    return false;
+  }
+
+  #hasSigned({ id, signature }: Predecessor, successor: MemberId): boolean {
+    const cacheKey = JSON.stringify([id, successor, signature]);
+    if (this.#recall(cacheKey) !== null) return true;
+    const bytes = Buffer.from(signature, "base64");
+    if (id === successor || signedPayload(id, [successorPayloadOf(successor)], bytes) === null) return false;
+    this.#remember(digestOf(cacheKey), NO_SIGNATURE);
+    return true;
+  }
+
+  #isSigned(record: MemberRecord, signature: Uint8Array): boolean {
     for (const payload of possiblePayloads(record)) {
       const known = this.#recall(payload);
       if (known !== null && Buffer.compare(known, signature) === 0) return true;
     }
-    const payload = signedPayload(record, signature);
+    const payload = signedPayload(record.id, possiblePayloads(record), signature);
     if (payload === null) {
       this.refused++;
       return false;
@@ -113,17 +137,19 @@ function possiblePayloads(record: MemberRecord): string[] {
   return state === "lost" ? [payloadOf(record, false), payloadOf(record, true)] : [payloadOf(record, state === "left")];
 }
 
-function signedPayload(record: MemberRecord, signature: Uint8Array): string | null {
+function successorPayloadOf(successor: MemberId): string {
+  return JSON.stringify(["loadswarm successor 1", successor]);
+}
+
+function signedPayload(id: MemberId, payloads: readonly string[], signature: Uint8Array): string | null {
   if (signature.length !== SIGNATURE_BYTES) return null;
   try {
-    const { type, publicKey } = peerIdFromString(record.id);
+    const { type, publicKey } = peerIdFromString(id);
     // Only the canonical spelling of a peer id is accepted, so that one key cannot appear as two members.
-    if (type !== "Ed25519" || peerIdFromPublicKey(publicKey).toString() !== record.id) return null;
-    return (
-      possiblePayloads(record).find((payload) => publicKey.verify(Buffer.from(payload), signature) === true) ?? null
-    );
+    if (type !== "Ed25519" || peerIdFromPublicKey(publicKey).toString() !== id) return null;
+    return payloads.find((payload) => publicKey.verify(Buffer.from(payload), signature) === true) ?? null;
   } catch {
-    // The record's id is not a valid peer id.
+    // The id is not a valid peer id.
     return null;
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Frame } from "../../node/core/frame.ts";
 import type { MemberId, MemberRecord } from "../../node/core/records.ts";
+import type { StableState } from "../../node/core/stable-state.ts";
 import { RETRANSMIT_MS } from "../base/latency.ts";
 import type { LocalClock } from "./clock.ts";
 import type { SimulatedEngine } from "./engine.ts";
@@ -51,6 +52,8 @@ export class Agent {
   /** This time and all other times in this class are virtual milliseconds since the simulation began. */
   readonly startedAtMs: number;
   state: AgentState = "running";
+  /** This is what the agent's state directory holds. */
+  stableState: StableState | null = null;
   /** This agent's end of each of its links, keyed by the peer's id. */
   readonly links = new Map<MemberId, LinkEnd>();
   wanted: readonly MemberRecord[] = [];

@@ -242,16 +242,20 @@ function recovers({ withinMs }: Extract<Guarantee, { name: "recovers" }>, { load
   return { held: worst <= withinMs, worst, bound: withinMs, unit: "ms", detail: "" };
 }
 
-function seamless({ within }: Extract<Guarantee, { name: "seamless" }>, { loads }: Observations): CheckResult {
+function seamless(
+  { within, fromS = 0 }: Extract<Guarantee, { name: "seamless" }>,
+  { loads }: Observations,
+): CheckResult {
   let worst = 0;
   let detail = "";
   for (const { series, fromMs, untilMs } of loads) {
-    const samples = series.offered.slice(series.indexOf(fromMs + EDGE_MS), series.indexOf(untilMs - EDGE_MS));
+    const firstMs = fromMs + Math.max(EDGE_MS, 1000 * fromS);
+    const samples = series.offered.slice(series.indexOf(firstMs), series.indexOf(untilMs - EDGE_MS));
     const [max, min] = [maxAverage(samples, SECOND_MS), minAverage(samples, SECOND_MS)];
     for (const { value, index } of [max, min]) {
       if (Math.abs(value - 1) <= worst) continue;
       worst = Math.abs(value - 1);
-      detail = `${value.toFixed(4)} at ${((index * SAMPLE_MS) / 1000).toFixed(1)} s`;
+      detail = `${value.toFixed(4)} at ${(fromS + (index * SAMPLE_MS) / 1000).toFixed(1)} s`;
     }
   }
   return { held: worst <= within + ROUNDING, worst, bound: within, unit: "x", detail };

@@ -7,9 +7,9 @@ import { type DrawnPlan, drawPlan } from "./plans.ts";
 
 /**
  * In `calm` histories agents only join and leave. `crash` adds crashes, `cut` adds partitions and stalls, and in
- * `apart` two swarms meet.
+ * `apart` two swarms meet. In `restart` histories, most agents may be killed at once and keep their state directory.
  */
-export const KINDS = ["calm", "crash", "cut", "apart"] as const;
+export const KINDS = ["calm", "crash", "cut", "apart", "restart"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export type Action =
@@ -27,6 +27,8 @@ export type Action =
   | { readonly kind: "stop"; readonly which: number | "all" }
   | { readonly kind: "query"; readonly which: number }
   | { readonly kind: "join" | "leave" | "crash" | "unplug" | "merge" }
+  /** Kills this fraction of the agents, but never all, and starts each with its state directory within `forMs`. */
+  | { readonly kind: "restart"; readonly part: number; readonly forMs: number; readonly seed: number }
   | { readonly kind: "pause"; readonly forMs: number; readonly clockToo: boolean }
   | { readonly kind: "slow"; readonly forMs: number }
   /** Partitions the network. `part` is the fraction of agents to isolate, and `seed` selects them. */
@@ -65,7 +67,7 @@ export interface History {
 /** All actions of a history are drawn within this period. */
 export const HISTORY_MS = 40_000;
 
-type Fault = "join" | "leave" | "crash" | "restart" | "unplug" | "partition" | "pause" | "slow";
+type Fault = "join" | "leave" | "crash" | "restart" | "resume" | "unplug" | "partition" | "pause" | "slow";
 
 /** The faults of each kind of history. A fault that is listed more than once is drawn more often. */
 const FAULTS: { readonly [K in Kind]: readonly Fault[] } = {
@@ -73,6 +75,7 @@ const FAULTS: { readonly [K in Kind]: readonly Fault[] } = {
   crash: ["join", "join", "leave", "crash", "restart", "unplug"],
   cut: ["join", "join", "leave", "crash", "restart", "partition", "partition", "pause", "slow"],
   apart: ["join", "join", "leave", "partition"],
+  restart: ["join", "leave", "resume", "resume", "resume", "partition", "pause"],
 };
 
 /** Generates the history of a seed. `without` holds the numbers of the actions to omit. */
@@ -119,6 +122,10 @@ function drawFault(fault: Fault, random: Random): Unnumbered[] {
     case "restart": {
       const crash = timed({ kind: "crash" }, random);
       return [crash, { ...crash, atMs: crash.atMs + Math.round(random.between(100, 6000)), action: { kind: "join" } }];
+    }
+    case "resume": {
+      const forMs = Math.round(random.between(300, 15_000));
+      return [timed({ kind: "restart", part: random.between(0.1, 0.9), forMs, seed: random.seed() }, random)];
     }
     case "partition": {
       const style = random.next() < 0.4 ? "reject" : "silent";

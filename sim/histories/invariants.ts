@@ -101,9 +101,11 @@ export function checkHistory(execution: Execution): Finding[] {
   return findings;
 }
 
-/** Returns true if a partition, pause or slowdown kept some agents from hearing the rest of their swarm in time. */
+/** Returns true if a partition, pause, slowdown or the restart of most agents kept some agents from hearing the rest of their swarm in time. */
 function wasPartitioned({ disturbances }: Execution): boolean {
-  return disturbances.some(({ kind }) => kind === "partition" || kind === "pause" || kind === "slow");
+  return disturbances.some(
+    ({ kind }) => kind === "partition" || kind === "pause" || kind === "slow" || kind === "restart",
+  );
 }
 
 /** Returns true if agents were ever out of contact, either within one swarm or because there were two swarms. */

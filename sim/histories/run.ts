@@ -33,7 +33,7 @@ const DRIFT_PPM = 50;
 
 /** A period in which a fault was active, in milliseconds since the simulation began. */
 export interface Disturbance {
-  readonly kind: "crash" | "partition" | "pause" | "slow" | "merge";
+  readonly kind: "crash" | "restart" | "partition" | "pause" | "slow" | "merge";
   readonly fromMs: number;
   readonly untilMs: number;
 }
@@ -166,6 +166,8 @@ class HistoryRunner {
         return this.#merge();
       case "partition":
         return this.#partition(action);
+      case "restart":
+        return this.#restart(able, action);
       case "leave":
       case "crash":
       case "unplug":
@@ -224,6 +226,20 @@ class HistoryRunner {
       sides.map((side) => side.map(({ id }) => id)),
     );
     this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(partition));
+  }
+
+  #restart(able: readonly Agent[], { part, forMs, seed }: Extract<Action, { kind: "restart" }>): void {
+    const random = new Random(seed);
+    const killed = random.shuffled(able).slice(0, Math.min(able.length - 1, Math.ceil(part * able.length)));
+    this.#disturb("restart", forMs);
+    for (const { id, index } of killed) {
+      this.#log(`crash: agent ${index}`);
+      this.#world.crash(id);
+      this.#world.at(this.#world.elapsedMs + random.between(100, forMs), () => {
+        this.#world.restart(id);
+        this.#log(`agent ${this.#world.agents.length - 1} starts with the state of agent ${index}`);
+      });
+    }
   }
 
   #merge(): void {

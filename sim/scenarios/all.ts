@@ -14,6 +14,7 @@ import { PARTITIONS } from "./partitions.ts";
 import { PHASES } from "./phases.ts";
 import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
+import { RESTARTS } from "./restarts.ts";
 import { SCALING } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
 import { SHORTAGES } from "./shortages.ts";
@@ -32,6 +33,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...NETWORK,
   ...IDLE,
   ...MAJORITY_LOSSES,
+  ...RESTARTS,
   ...PHASES,
   ...HANDOVERS,
   ...LATE_DECISIONS,

@@ -99,8 +99,11 @@ export class FaultInjector {
   }
 
   /** Chooses running agents with the fault's own seed. Agents that are already paused are not chosen. */
-  #choose(who: Parameters<typeof howMany>[0], random: Random): Agent[] {
-    const candidates = this.#world.running().filter((agent) => !agent.isFrozen);
+  #choose(who: Parameters<typeof howMany>[0], random: Random, spared = 0): Agent[] {
+    const candidates = this.#world
+      .running()
+      .slice(spared)
+      .filter((agent) => !agent.isFrozen);
     return random.shuffled(candidates).slice(0, howMany(who, this.#agents, candidates.length));
   }
 
@@ -144,16 +147,27 @@ export class FaultInjector {
     if (overS > 0) this.#after(overS, () => this.#mark("join"));
   }
 
-  #restart({ who, afterS }: Of<"restart">, random: Random): void {
-    const chosen = this.#choose(who, random);
-    for (const agent of chosen) {
-      this.#world.crash(agent.id);
+  #restart({ who, afterS, keepsState, again, sparesOldest }: Of<"restart">, random: Random): void {
+    const chosen = this.#choose(who, random, sparesOldest ? 1 : 0);
+    const kill = (id: string, timesLeft: number): void => {
+      this.#world.crash(id);
       this.#after(draw(afterS, random), () => {
-        this.#world.join();
+        const next = keepsState ? this.#world.restart(id) : this.#world.join();
         this.#mark("join");
+        if (again === undefined || timesLeft === 0) return;
+        this.#after(draw(again.livesS, random), () => {
+          if (this.#world.find(next)?.isRunning !== true) return;
+          kill(next, timesLeft - 1);
+          this.#mark("crash");
+        });
       });
-    }
-    this.#note("crash", `kill -9: ${agentCount(chosen.length)}, each replaced by a new one`);
+    };
+    for (const agent of chosen) kill(agent.id, again?.times ?? 0);
+    const how = keepsState ? "restarted with its state directory" : "replaced by a new one";
+    this.#note(
+      "crash",
+      `kill -9: ${agentCount(chosen.length)}, each ${how}${again ? `, ${again.times + 1} times` : ""}`,
+    );
   }
 
   #pause({ who, forS, clockToo, leavesAfterS }: Of<"pause">, random: Random): void {

@@ -26,8 +26,19 @@ export type Fault =
       readonly zone?: string;
     }
   | { readonly kind: "join"; readonly who: HowMany; readonly overS?: number }
-  /** Kills agents with SIGKILL and starts a replacement for each after `afterS` seconds. */
-  | { readonly kind: "restart"; readonly who: HowMany; readonly afterS: Drawn }
+  /**
+   * Kills agents with SIGKILL and starts a replacement for each after `afterS` seconds. With `keepsState` it has the state
+   * directory of the killed agent, and is killed and started `again.times` more times, each after `again.livesS` seconds.
+   */
+  | {
+      readonly kind: "restart";
+      readonly who: HowMany;
+      readonly afterS: Drawn;
+      readonly keepsState?: true;
+      readonly again?: { readonly times: number; readonly livesS: Drawn };
+      /** The agent that started first is not chosen, so that one agent is sure to know the run. */
+      readonly sparesOldest?: true;
+    }
   /**
    * Pauses processes. With `clockToo` their clocks pause as well, as in a virtual machine that is migrated or
    * snapshotted. With `leavesAfterS` they get SIGTERM that long after the end of the pause, or before it if negative.
@@ -98,8 +109,8 @@ export type Guarantee =
   | { readonly name: "takes over"; readonly after: readonly MarkKind[]; readonly withinMs: number }
   /** Within `withinMs` of the last event of any kind, the swarm offers 99 % of the rate for good. */
   | { readonly name: "recovers"; readonly withinMs: number }
-  /** In every second of the run, the offered rate deviates from the plan by at most the fraction `within`. */
-  | { readonly name: "seamless"; readonly within: number }
+  /** In every second of the run from `fromS` on, the offered rate deviates from the plan by at most the fraction `within`. */
+  | { readonly name: "seamless"; readonly within: number; readonly fromS?: number }
   /** An agent that starts during the load carries a share within `withinMs`. */
   | { readonly name: "newcomers"; readonly withinMs: number }
   /** Reachable agents stop offering load within `withinMs` of a stop, and isolated agents within `isolatedMs`. */

@@ -208,6 +208,11 @@ export class Processes {
       case "cancelPhase":
       case "release":
         return this.#parts.phaseEffect(agent, effect);
+      case "store":
+        agent.stableState = effect.state;
+        return;
+      case "joinPostponed":
+        return;
       case "reply": {
         const then = this.replyCallbacks.get(effect.token);
         this.replyCallbacks.delete(effect.token);

@@ -148,6 +148,13 @@ export class World {
     return this.#start(0, weight).id;
   }
 
+  /** Starts an agent with the state directory and in the zone of one that has crashed. Returns the new agent's id. */
+  restart(id: string): string {
+    const dead = this.#get(id);
+    if (dead.state !== "crashed") throw new Error(`${id} has not crashed`);
+    return this.#start(dead.realm, 1, dead).id;
+  }
+
   /**
    * Starts agents that can discover only each other, so they form a separate swarm until `introduce` or `merge` is
    * called.
@@ -303,10 +310,11 @@ export class World {
     return agent;
   }
 
-  #start(realm: number, weight = 1): Agent {
+  #start(realm: number, weight = 1, dead?: Agent): Agent {
     const { make, fidelity, skewMs, driftPpm, users, zones } = this.#options;
     const index = this.agents.length;
-    const zone = zones[index % zones.length]!;
+    const state = dead?.stableState ?? null;
+    const zone = dead?.zone ?? zones[index % zones.length]!;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
     const clock = new LocalClock(this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
     const self = {
@@ -318,12 +326,14 @@ export class World {
       weight,
       startLeadMs: START_LEAD_MS,
       level: PROTOCOL_LEVEL,
+      ...(state && { inherited: { state, predecessors: state.agents.map((one) => ({ id: one, signature: "" })) } }),
     };
     const startedAtMs = this.#queue.nowMs;
     const machine = make(self, clock.at(startedAtMs), this.#tables);
     const target = fidelity === "arrivals" ? this.#target.seenFrom(zone) : null;
     const engine = new SimulatedEngine({ member: id, index, users, clock, target, needsLease: givesLeases(machine) });
     const agent = new Agent({ index, id, realm, zone, clock, machine, engine, startedAtMs });
+    agent.stableState = state;
     this.#directory.add(agent);
     this.#processes.started(agent);
     return agent;

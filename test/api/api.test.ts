@@ -284,9 +284,10 @@ describe("other routes", () => {
     assert.deepEqual(json, {
       self,
       quorum: true,
+      otherSwarmRuns: 0,
       slowedBy: 1,
       view: { members: 1 },
-      members: [{ ...one, protocolLevel: 3, outdated: false }],
+      members: [{ ...one, protocolLevel: 4, outdated: false }],
     });
   });
 

@@ -76,7 +76,7 @@ const LAYERS: Record<string, string[]> = {
     "machine.ts",
     "control",
     "phases",
-    "gossip handover results",
+    "gossip handover restart results",
     "summary",
     "membership runs",
     "agreement",

@@ -31,6 +31,15 @@ export const MUTATIONS: readonly Mutation[] = [
     trips: "while links fail, the lease is the short one",
   },
   {
+    name: "a restarted agent votes although only the dead knew of a higher rate",
+    file: "restart/restarts.ts",
+    from: "knowsStart && rateChanges.every((change) => known.rateChanges.includes(change))",
+    to: "knowsStart",
+    scenario: "resume-missed-raise",
+    agents: 5,
+    breaks: /never twice/,
+  },
+  {
     name: "one observer is enough to exclude a member",
     file: "agreement/failure-detector/tally.ts",
     from: "return suspecting >= Math.max(minSuspecting, half);",

@@ -6,7 +6,7 @@ import { generateKeyPair } from "@libp2p/crypto/keys";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
 import type { MemberRecord } from "../../node/core/records.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
-import { type Authority, SIGNATURE_BYTES, SignedMembers, signMember } from "../../node/wire/signing.ts";
+import { type Authority, SIGNATURE_BYTES, SignedMembers, signMember, signSuccessor } from "../../node/wire/signing.ts";
 import { Random } from "../support/random.ts";
 import { ALIVE, LOST } from "./frames.ts";
 import { mutated } from "./mutations.ts";
@@ -27,6 +27,24 @@ const verifyMember = (record, signature) => new SignedMembers(c.id, c.key).verif
 const sent = (record: MemberRecord, by: Authority | null) => encodeFrame({ members: [record] }, by);
 const taken = (bytes: Uint8Array, by: Authority) => decodeFrame(bytes, by).members ?? [];
 const lost = (record: MemberRecord): MemberRecord => ({ ...record, state: "lost", untilMs: LOST.untilMs });
+
+describe("a member that names a predecessor", () => {
+  const naming = (id, signature) => ({ ...a.record, predecessors: [{ id, signature }] });
+  const receiver = new SignedMembers(c.id, c.key);
+  const received = (record) => taken(sent(record, a.authority), receiver);
+
+  it("is accepted and forwarded with the predecessor's signature", () => {
+    const record = naming(b.id, signSuccessor(a.id, b.key));
+    assert.deepEqual(received(record), [record]);
+    assert.deepEqual(taken(sent(record, receiver), new SignedMembers(b.id, b.key)), [record]);
+  });
+
+  it("is refused with its own signature, with one for another successor, or with none", () => {
+    for (const signature of [signSuccessor(a.id, a.key), signSuccessor(c.id, b.key), ""])
+      assert.deepEqual(received(naming(b.id, signature)), []);
+    assert.deepEqual(received(naming(a.id, signSuccessor(a.id, a.key))), []);
+  });
+});
 
 describe("a member's signature", () => {
   const signature = signMember(a.record, a.key);

@@ -75,6 +75,8 @@ export interface AgentConfig extends ApiAccessConfig {
   readonly maxFilesBytes?: number;
   /** The agent stores no runs without this, but it still lists and reads those that other agents store. */
   readonly history?: HistoryConfig | null;
+  /** The agent keeps its votes here during a run. Without it, the agent does not count for the quorum after a restart. */
+  readonly stateDir?: string | null;
 }
 
 /** Runs that have ended are stored under `directory`. The oldest are removed when one of the limits is exceeded. */
@@ -117,6 +119,7 @@ export interface CheckedConfig {
   readonly ownKeyFiles: readonly string[];
   readonly maxFilesBytes: number;
   readonly history: HistoryConfig | null;
+  readonly stateDir: string | null;
   readonly apiAccess: ApiAccess;
 }
 
@@ -173,6 +176,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     ownKeyFiles: ownKeyFilesOf(config),
     maxFilesBytes: checkMaxFiles(config.maxFilesBytes ?? DEFAULT_MAX_FILES_BYTES),
     history: config.history ?? null,
+    stateDir: config.stateDir ?? null,
     apiAccess: checkApiAccess(config, api),
   };
 }

@@ -8,6 +8,7 @@ import type { Frame } from "../../core/frame.ts";
 import { SwarmMachine } from "../../core/machine.ts";
 import { relaysAmong } from "../../core/membership/relays.ts";
 import type { MemberRecord } from "../../core/records.ts";
+import type { StableState } from "../../core/stable-state.ts";
 import type { Logger } from "../../mesh/logger.ts";
 import type { Network, NetworkEvents } from "../../mesh/network.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
@@ -24,6 +25,8 @@ export interface ShellOptions {
   /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
+  /** Writes the stable state before it returns. */
+  store?(state: StableState | null): void;
   runEffect(effect: Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
   /** Reports that an assertion of the core has failed. The shell stops right afterwards. */
   broken(error: BrokenInvariant): void;
@@ -31,6 +34,9 @@ export interface ShellOptions {
 
 /** setTimeout fires immediately if its delay is longer than this. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
+
+const JOIN_POSTPONED =
+  "this agent keeps restarting during a run, so it waits before it takes load again; check its memory limit";
 
 /** A command is an input that the core replies to. The shell adds the token that matches the reply to its caller. */
 type Command =
@@ -217,6 +223,10 @@ export class Shell implements NetworkEvents {
       case "cancelPhase":
       case "release":
         return this.#options.runEffect(effect);
+      case "store":
+        return this.#options.store?.(effect.state);
+      case "joinPostponed":
+        return this.#options.log.warn({ restarts: effect.restarts, forMs: effect.forMs }, JOIN_POSTPONED);
       case "reply": {
         const pending = this.#pending.get(effect.token);
         this.#pending.delete(effect.token);

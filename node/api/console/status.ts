@@ -25,6 +25,7 @@ export function statusRoute(
       members: members.length,
       unreachable: members.filter(({ state }) => state === "unreachable").length,
       quorum: running.hasQuorum(),
+      otherSwarmRuns: running.otherSwarmRuns(),
       others: Array.from(others.take(MAX_OTHERS), ({ name, api }) => ({ name, api })),
       readOnly: isReadOnly(request),
       asksOperators: running.asksOperators,

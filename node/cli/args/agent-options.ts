@@ -133,7 +133,7 @@ export const AGENT = [
     type: "string",
     default: null,
     value: "DIR",
-    help: "store finished runs in this directory (default: $XDG_STATE_HOME/loadswarm)",
+    help: "store finished runs here, and what lets a run go on after a restart (default: $XDG_STATE_HOME/loadswarm)",
   },
   {
     name: "history-runs",

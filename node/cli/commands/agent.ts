@@ -2,7 +2,7 @@
 
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
-import type { AgentConfig, HistoryConfig } from "../../agent/config/config.ts";
+import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -33,7 +33,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const leaving = new AbortController();
   try {
     const plan = await planAtStart(values, io);
-    const agent = await startAgent({ ...configOf(values, plan), history: historyOf(values, io) });
+    const agent = await startAgent({ ...configOf(values, plan), ...storageOf(values, io) });
     // libp2p does not catch every failure of a link, and such a failure must not stop the load.
     process.on("unhandledRejection", (cause) =>
       agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
@@ -106,11 +106,14 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
   };
 }
 
-function historyOf(values: Invocation<"agent">["values"], io: Io): HistoryConfig | null {
+/** An agent without a history writes only to a directory that the user has named. */
+function storageOf(values: Invocation<"agent">["values"], io: Io): Pick<AgentConfig, "history" | "stateDir"> {
   const maxRuns = values["history-runs"];
-  const directory = maxRuns === 0 ? null : values["state-dir"] || defaultStateDir(io);
-  if (directory === null) return null;
-  return { directory: resolve(directory), maxRuns, maxBytes: values["history-size"] ?? DEFAULT_HISTORY_BYTES };
+  const chosen = values["state-dir"] || (maxRuns === 0 ? null : defaultStateDir(io));
+  if (chosen === null) return {};
+  const directory = resolve(chosen);
+  const maxBytes = values["history-size"] ?? DEFAULT_HISTORY_BYTES;
+  return { stateDir: directory, history: maxRuns === 0 ? null : { directory, maxRuns, maxBytes } };
 }
 
 /** Follows the XDG Base Directory Specification, which also says to ignore a relative path. */

@@ -2,14 +2,17 @@
 
 import { type Call, fetchMembers, fetchRuns } from "../../client/client.ts";
 import { EXIT } from "../../common/errors.ts";
+import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
+import { warn } from "../warnings.ts";
 
 const NO_QUORUM =
   "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
-  "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n";
+  "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n" +
+  asLines(NO_QUORUM_ADVICE);
 /** Stored runs are shown until the table has this many rows, so that the members stay on the screen. */
 const MAX_LISTED = 20;
 const SHORT_OF_CPU =
@@ -21,6 +24,10 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   const caller = (request: Call) => client.call(request);
   const swarm = await fetchMembers(caller);
   const runs = await fetchRuns(caller, true);
+  // The names of a workload's pods begin with its own.
+  const named = /^k8s:\/\/[^/]+\/(.+)$/.exec(values.to[0] ?? "")?.[1];
+  if (named !== undefined && !`${client.current}-`.startsWith(`pod/${named}-`))
+    warn(`${named} is not ready or does not respond, so this is the status of ${client.current}`, io);
   if (values.json) {
     io.stdout.write(`${JSON.stringify({ ...swarm, runs }, null, 2)}\n`);
     return EXIT.pass;
@@ -41,16 +48,22 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     const unreachable = swarm.members.filter(({ state }) => state === "unreachable").length;
     io.stdout.write(`\nno quorum: ${unreachable} of ${members.length} members are unreachable\n${NO_QUORUM}`);
   }
+  if (runs.some(({ otherSwarm }) => otherSwarm))
+    io.stdout.write(`\ntwo swarms: ${asLines(TWO_SWARMS)}${asLines(TWO_SWARMS_ADVICE)}`);
   if (short.size > 0) io.stdout.write(`\nshort of CPU: ${short.size} of ${members.length} members ${SHORT_OF_CPU}`);
   if (outdated.size > 0) io.stdout.write(`\noutdated: ${outdated.size} of ${members.length} members ${OUTDATED}`);
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
-    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome }) => [
+    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm }) => [
       run,
       plan,
-      state,
+      otherSwarm
+        ? `${state} in the other swarm`
+        : state === "running" && swarm.quorum === false
+          ? "running, no quorum"
+          : state,
       startsAt ?? "-",
       factor === 1 ? "-" : `${factor} x`,
       outcome?.text ?? "-",
@@ -59,4 +72,8 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
   }
   return EXIT.pass;
+}
+
+function asLines(sentences: string): string {
+  return `${sentences.replaceAll(". ", ".\n")}\n`;
 }

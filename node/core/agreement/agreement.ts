@@ -13,6 +13,7 @@ import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
 import { LEASE_WINDOWS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
+import type { Promises } from "../stable-state.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
@@ -70,6 +71,8 @@ export class Agreement {
   #isStale = true;
   /** This agent's position in the current view, or -1 while it is not a member. */
   #position: number;
+  /** This agent votes for the newest of these dead agents in any view that lists one of them and not itself. */
+  #predecessors: readonly MemberId[] = [];
   /** No turn is needed before this swarm time unless new input arrives. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
 
@@ -111,6 +114,26 @@ export class Agreement {
   /** This is the newest window in which a quorum has renewed this agent's lease. */
   get majorityWindow(): number {
     return this.#lease.majorityWindow;
+  }
+
+  get promises(): Promises {
+    return this.#ballots.promises;
+  }
+
+  get predecessors(): readonly MemberId[] {
+    return this.#predecessors;
+  }
+
+  /** Takes over the vote of this agent's predecessors. `promises` are null if they have not voted in the current view. */
+  resume(predecessors: readonly MemberId[], promises: Promises | null): void {
+    this.#predecessors = predecessors;
+    this.#ballots.resume(this.#votingPosition(), promises ?? undefined);
+    this.requestsChanged();
+  }
+
+  #votingPosition(): number {
+    if (this.#position >= 0) return this.#position;
+    return this.#predecessors.map((id) => this.view.positionOf(id)).findLast((position) => position >= 0) ?? -1;
   }
 
   isMember(): boolean {
@@ -173,7 +196,7 @@ export class Agreement {
 
   /**
    * Returns what users are told about the quorum. It differs from `hasLease` in that it stays true while heartbeats are
-   * not expected yet, as in idle mode, just after it, and while this agent joins.
+   * not expected yet, as in idle mode, just after it, and while this agent joins a swarm that is well.
    */
   hasQuorum(nowMs: number): boolean {
     if (!this.#expectsHeartbeats(nowMs) || this.hasLease(nowMs)) return true;
@@ -188,9 +211,11 @@ export class Agreement {
       .map((position) => this.view.memberAt(position).id);
   }
 
-  /** A failure ends idle mode, and an agent that is never admitted founds a lineage, so neither hides a loss for long. */
+  /** A failure ends idle mode, so that hides no loss for long. A newcomer hears heartbeats late, and gets more time. */
   #expectsHeartbeats(nowMs: number): boolean {
-    return !this.idleMode.isIdle(nowMs) && this.chain.remembers(this.#self);
+    if (this.idleMode.isIdle(nowMs)) return false;
+    if (this.chain.remembers(this.#self) || this.#votingPosition() >= 0) return true;
+    return this.#needsLease && !this.hearsMajority(nowMs);
   }
 
   #expectsSinceWindow(): number {
@@ -305,6 +330,11 @@ export class Agreement {
   noteAdoption(id: MemberId, view: number, nowMs: number): void {
     // The reporting agent's clock may be ahead, so one more window is allowed for.
     if (this.#acks.noteReported(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
+  }
+
+  /** Records that a restarted agent has proved that this one is dead. */
+  noteDead(id: MemberId, nowMs: number): void {
+    if (this.#acks.noteDead(id, windowOf(nowMs) + 1)) this.#isStale = true;
   }
 
   /**
@@ -465,16 +495,30 @@ export class Agreement {
 
   #decide(window: number, nowMs: number): void {
     for (;;) {
-      const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#requests);
+      const voter = this.#votingPosition();
+      const mayPass = (change: ViewChange) =>
+        isAcceptable(change, this.view, this.#suspicions, this.#requests) && this.#keepsVote(change, voter);
       const excluded = this.#suspicions.excluded();
-      const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs, this.slowdown);
-      this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
+      const { wanted, mayOpen } = this.#proposer.propose(this.view, voter, excluded, nowMs, this.slowdown);
+      this.#ballots.vote(
+        wanted,
+        window,
+        mayPass,
+        excluded,
+        mayOpen && wanted !== null && this.#keepsVote(wanted, voter),
+      );
       this.#ballots.lock(window);
       const commit = this.#ballots.committed();
       if (commit === null) return;
       this.#adopt(commit, nowMs);
       assert(this.view.number === commit.number, "a commit that this agent makes is valid and has a quorum");
     }
+  }
+
+  /** The next view may need this agent for its quorum too, so it gives up a predecessor's vote only for one of its own. */
+  #keepsVote({ removed, added }: ViewChange, voter: number): boolean {
+    if (voter === this.#position || this.#requests.isLeaving(this.#self)) return true;
+    return !removed.includes(voter) || added.some(({ id }) => id === this.#self);
   }
 
   #adopt(commit: Commit, nowMs: number): void {
@@ -487,7 +531,7 @@ export class Agreement {
     this.#position = view.positionOf(this.#self);
     if (!wasMember) this.#hearsSinceWindow = windowOf(nowMs);
     this.#sentWindow = windowOf(nowMs);
-    this.#ballots = new Ballots(view, this.#position, this.#dropped, this.slowdown);
+    this.#ballots = new Ballots(view, this.#votingPosition(), this.#dropped, this.slowdown);
     this.#acks.prune();
     this.#suspicions.viewChanged();
     this.#updatePresence();

@@ -151,8 +151,12 @@ export class Gossip {
     peer.clock.receivedMs = localMs;
     // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
     // that join together would otherwise take each other's time for the swarm's.
-    const member = this.#membership.agreement.view.memberOf(peer.id);
-    if (echo === undefined || member === undefined) return "ownLineage";
+    if (echo === undefined) return "ownLineage";
+    // All members of the view may be dead, so a restarted agent also learns the time from former ones.
+    const { view, chain } = this.#membership.agreement;
+    const source = this.#votesForPredecessor(this.#membership.own().id) ? chain.newestWith(peer.id) : view;
+    const member = source?.memberOf(peer.id);
+    if (member === undefined) return "ownLineage";
     const isSettled = member.fromWindow <= windowOf(this.#time.swarmMs(localMs));
     this.#time.echoed(peer.clock, echo, peerStatus.sentAtMs, localMs, isSettled);
     return "ownLineage";
@@ -209,7 +213,7 @@ export class Gossip {
 
   /** A non-member's view is accepted only while no member is linked, so it is not requested before that. */
   #pullView(peer: Peer, peerStatus: PeerStatus, localMs: number): void {
-    const isUseful = this.#isMember(peer.id) || !this.#peers.keys().some((id) => this.#isMember(id));
+    const isUseful = this.#membership.hasVote(peer.id) || !this.#peers.keys().some((id) => this.#isMember(id));
     if (isUseful && !this.#awaitsState(peerStatus, localMs)) this.#pull(peer, localMs);
   }
 
@@ -328,6 +332,10 @@ export class Gossip {
     return this.#membership.agreement.view.positionOf(id) >= 0;
   }
 
+  #votesForPredecessor(id: MemberId): boolean {
+    return !this.#isMember(id) && this.#membership.hasVote(id);
+  }
+
   get #slowdown(): TimeoutScale {
     return this.#membership.agreement.slowdown;
   }
@@ -338,7 +346,14 @@ export class Gossip {
   }
 
   #digest(): number {
-    return (this.#membership.members.digest ^ this.#deps.lineageRunsDigest()) >>> 0;
+    // No peer has the record of a newcomer that waits before it asks to join, and pulling the state would not change that.
+    const { members, hasRequestedJoin } = this.#membership;
+    const isUnknown = !hasRequestedJoin && this.#membership.isNewcomer();
+    return (
+      ((isUnknown ? members.digestWithout(this.#membership.own()) : members.digest) ^
+        this.#deps.lineageRunsDigest()) >>>
+      0
+    );
   }
 
   #isSameLineage(peerStatus: PeerStatus): boolean {
@@ -371,7 +386,7 @@ export class Gossip {
     const peerStatus = this.peerStatus(localMs);
     const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
     const statusOnly: Frame = { peerStatus };
-    // A non-member has no vote, and learns the outcome from the commit.
+    // An agent without a vote learns the outcome from the commit.
     const { ballots, ...withoutBallots } = frame;
     const forNonMembers = ballots === undefined ? frame : withoutBallots;
     for (const peer of this.#peers.values()) {
@@ -383,7 +398,11 @@ export class Gossip {
       // Without this status, the peer would take this agent for one that lags, and go on sending it every update.
       if (isSpare && echo === null && peer.leftOutIn !== peerStatus.view) this.#out.send(peer.id, statusOnly);
       peer.leftOutIn = isSpare ? peerStatus.view : 0;
-      const updates = this.#isMember(peer.id) ? frame : forNonMembers;
+      const votesForPredecessor = this.#votesForPredecessor(peer.id);
+      // This peer was left out of the ballots until its record arrived.
+      if (votesForPredecessor && !peer.votesForPredecessor) this.#sendUndecided(peer, localMs);
+      peer.votesForPredecessor = votesForPredecessor;
+      const updates = votesForPredecessor || this.#isMember(peer.id) ? frame : forNonMembers;
       const sent = isSpare || this.#isElsewhere(peer, localMs) ? statusOnly : updates;
       if (echo !== null) this.#out.send(peer.id, { ...sent, echo });
       else if (!isSpare) this.#out.send(peer.id, sent);
@@ -412,8 +431,11 @@ export class Gossip {
   #sendUndecided(peer: Peer, localMs: number): void {
     if (this.#membership.isNewcomer()) return;
     const undecided = this.#membership.agreement.undecided(this.#time.swarmMs(localMs));
-    if (Object.keys(undecided).length > 0)
-      this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...undecided });
+    // The peer accepts the votes of a restarted agent only once it has the record that names the predecessor.
+    const own = this.#membership.own();
+    const isRestarted = this.#membership.hasRequestedJoin && this.#votesForPredecessor(own.id);
+    const frame = isRestarted ? { ...undecided, members: [own] } : undecided;
+    if (Object.keys(frame).length > 0) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...frame });
   }
 
   /**

@@ -28,6 +28,8 @@ export interface Peer {
    * This is the view in which the peer was last left out of gossip for not being a neighbour, or 0 if it was included.
    */
   leftOutIn: number;
+  /** At the last flush, the peer was known to vote in the place of a dead member. */
+  votesForPredecessor: boolean;
   /** The link is being closed deliberately. */
   isLeaving: boolean;
   /** This agent has asked the shell to close the link. */
@@ -47,6 +49,7 @@ export function newPeer(id: MemberId, clock: Neighbour, localMs: number): Peer {
     differsMs: Number.POSITIVE_INFINITY,
     usedMs: localMs,
     leftOutIn: 0,
+    votesForPredecessor: false,
     isLeaving: false,
     isUnlinked: false,
   };

@@ -107,6 +107,8 @@ export class Members {
   #digest = 0;
   /** Among the records evicted for lack of space, this is the one whose member departed last. */
   #lastEvicted: MemberRecord | null = null;
+  /** Maps each agent that a stored record names as a predecessor to the id of the latest such record. */
+  readonly #replacedBy = new Map<MemberId, MemberId>();
   readonly #dropped: Dropped;
   readonly #self: MemberId | null;
 
@@ -121,12 +123,26 @@ export class Members {
     return this.#digest >>> 0;
   }
 
+  /** Returns the digest as a peer has it that does not know of this record. */
+  digestWithout(record: MemberRecord): number {
+    return (this.#digest ^ digestOf(record)) >>> 0;
+  }
+
   get(id: MemberId): MemberRecord | undefined {
     return this.#records.get(id);
   }
 
   all(): MemberRecord[] {
     return [...this.#records.values()];
+  }
+
+  /** Returns true if the agent is dead and a restarted one has taken its place. */
+  isReplaced(id: MemberId): boolean {
+    return this.#replacedBy.has(id);
+  }
+
+  replaced(): Iterable<MemberId> {
+    return this.#replacedBy.keys();
   }
 
   /** Merges a record if there is space for it. Returns the stored record if it changed, and null otherwise. */
@@ -149,6 +165,8 @@ export class Members {
     if (known === undefined) return;
     this.#digest ^= digestOf(known);
     this.#records.delete(id);
+    for (const dead of known.predecessors ?? [])
+      if (this.#replacedBy.get(dead.id) === id) this.#replacedBy.delete(dead.id);
   }
 
   /**
@@ -210,6 +228,9 @@ export class Members {
     this.#digest ^= digestOf(record);
     this.hasZones ||= record.zone !== "";
     this.#records.set(record.id, record);
+    // An agent names its predecessors once, so that a peer cannot fill this table by changing its record.
+    if (record.predecessors !== undefined && instead?.predecessors === undefined)
+      for (const { id } of record.predecessors) this.#replacedBy.set(id, record.id);
     return record;
   }
 

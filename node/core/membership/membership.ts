@@ -20,7 +20,7 @@ import { PendingChanges, weightOf } from "./pending-changes.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** These frame fields are accepted only from members of the view. */
+/** These frame fields are accepted only from agents that have a vote in the view. */
 const MEMBER_ONLY_FIELDS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
 
 export class Membership {
@@ -77,9 +77,15 @@ export class Membership {
     return own;
   }
 
-  /** Returns true if no remembered view lists this agent, so that its peers accept nothing from it but its record. */
+  /** Returns true if this agent has never had a vote, so that its peers accept nothing from it but its record. */
   isNewcomer(): boolean {
-    return !this.#agreement.chain.remembers(this.#self);
+    return !this.#agreement.chain.remembers(this.#self) && !this.hasVote(this.#self);
+  }
+
+  /** Returns true if an agent is a member of the view, or has restarted in the place of one. */
+  hasVote(id: MemberId, view = this.#agreement.view): boolean {
+    if (view.positionOf(id) >= 0) return true;
+    return this.members.get(id)?.predecessors?.some((one) => view.positionOf(one.id) >= 0) ?? false;
   }
 
   // --- Member records ---
@@ -91,7 +97,7 @@ export class Membership {
    * they have released their shares.
    */
   take(records: readonly MemberRecord[], nowMs: number, from: MemberId | null = null): void {
-    const isMember = from === null || this.#isMember(from);
+    const isMember = from === null || this.hasVote(from);
     const wasMember = !isMember && this.#agreement.chain.remembers(from);
     for (const received of records) {
       // Gossip delivers every record over every link, so duplicates are common.
@@ -123,8 +129,20 @@ export class Membership {
       this.#pendingChanges.review(known);
       this.#neighbours.recordChanged(record.id);
       if (known.view > 0) this.#agreement.noteAdoption(known.id, known.view, nowMs);
+      for (const { id } of known.predecessors ?? []) this.#noteReplaced(id, nowMs);
       this.#agreement.requestsChanged();
     }
+  }
+
+  #noteReplaced(id: MemberId, nowMs: number): void {
+    const record = this.members.get(id);
+    if (record !== undefined) this.#pendingChanges.review(record);
+    this.#agreement.noteDead(id, nowMs);
+  }
+
+  /** A new view or a new agreement may list agents whose death was known before. */
+  #noteAllReplaced(nowMs: number): void {
+    for (const id of this.members.replaced()) this.#agreement.noteDead(id, nowMs);
   }
 
   hasUpdates(): boolean {
@@ -155,6 +173,21 @@ export class Membership {
     this.#renew({ state: "left" });
   }
 
+  /** Returns true once this agent has chosen to leave and no longer has a vote. */
+  hasLeft(): boolean {
+    return this.#rejoinRequestMs === NEVER && this.own().state === "left" && !this.hasVote(this.#self);
+  }
+
+  /** Withdraws this agent's request to join, and repeats it at `untilMs`. */
+  postponeJoin(untilMs: number): void {
+    this.#rejoinRequestMs = untilMs;
+    this.#renew({ state: "left" });
+  }
+
+  hastenJoin(): void {
+    if (this.#rejoinRequestMs !== NEVER) this.#requestRejoin();
+  }
+
   /** Requests a new weight for this agent after its capacity has changed. */
   reweigh(weight: number): void {
     if (this.own().state === "alive") this.#renew({ weight });
@@ -164,7 +197,10 @@ export class Membership {
   isLastToGo(): boolean {
     return this.members
       .all()
-      .every(({ id, state, untilMs }) => id === this.#self || state !== "alive" || untilMs !== NEVER);
+      .every(
+        ({ id, state, untilMs }) =>
+          id === this.#self || state !== "alive" || untilMs !== NEVER || this.members.isReplaced(id),
+      );
   }
 
   /**
@@ -188,7 +224,8 @@ export class Membership {
     const isListed = chain.current.positionOf(this.#self) >= 0;
     // A lineage without a majority admits no agent, and agents would pull each other back into it forever. The
     // exception is a busy lineage that may need this agent for its majority.
-    if (!showsMajority(chain, state.heartbeats ?? []) && !(isListed && state.peerStatus?.rank === 2)) return false;
+    const hasVote = isListed || (this.hasVote(this.#self, chain.current) && !this.#formerLineages.find(lineage));
+    if (!showsMajority(chain, state.heartbeats ?? []) && !(hasVote && state.peerStatus?.rank === 2)) return false;
     if (isListed) return this.#rejoin(lineage, state.members ?? [], from, nowMs);
     // The sender is behind, and following it could make this agent vote twice in one view. A newer view is safe, and it
     // supersedes the remembered state.
@@ -235,6 +272,7 @@ export class Membership {
     this.#majorityMs = nowMs;
     this.hasRequestedJoin = false;
     this.#pendingChanges.follow(agreement.chain);
+    this.#noteAllReplaced(nowMs);
   }
 
   /** Requests to join, or announces a rejoin. Call this once the lineage's swarm time is known accurately enough. */
@@ -262,7 +300,7 @@ export class Membership {
 
   /**
    * Processes the members, views and votes in a frame from a peer of this lineage. This data is not signed, so only
-   * members of the current view are trusted. The frame is "untrusted" if a non-member sent such data.
+   * agents with a vote in the current view are trusted. The frame is "untrusted" if another one sent such data.
    */
   hear(frame: Frame, from: MemberId, nowMs: number): "trusted" | "untrusted" {
     if (frame.chain !== undefined && this.#mayFollowAgain(frame.chain))
@@ -272,7 +310,7 @@ export class Membership {
     if (longLeaseUntil !== undefined) this.#agreement.slowdown.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
-    const isTrusted = this.#isMember(from);
+    const isTrusted = this.hasVote(from);
     if (isTrusted) this.#agreement.take(frame, nowMs);
     return isTrusted || MEMBER_ONLY_FIELDS.every((part) => frame[part] === undefined) ? "trusted" : "untrusted";
   }
@@ -294,7 +332,7 @@ export class Membership {
    */
   #catchUp(data: ChainData, from: MemberId, nowMs: number): void {
     const { agreement } = this;
-    const isTrusted = this.#isMember(from);
+    const isTrusted = this.hasVote(from);
     if (isTrusted) agreement.take({ commits: data.commits }, nowMs);
     if (isTrusted && data.base.number <= agreement.view.number) return;
     const chain = agreement.seesMajority(nowMs) ? null : Chain.of(data);
@@ -316,6 +354,7 @@ export class Membership {
       agreement.slowdown,
     );
     this.members.catchUp(chain.all());
+    this.#noteAllReplaced(nowMs);
     this.#pendingChanges.follow(chain);
     this.#neighbours.choose(this.#agreement.view);
     if (this.#agreement.isMember() || this.own().state === "left") return;
@@ -354,9 +393,9 @@ export class Membership {
     if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
       this.#majorityMs = nowMs;
-    // An agent that was never admitted is not bound to an active run. A non-member that hears a majority may be
+    // An agent that has never had a vote is not bound to an active run. A non-member that hears a majority may be
     // admitted soon.
-    const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
+    const isBound = !isIdle && !this.isNewcomer();
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
     const waitMs = this.#agreement.slowdown.scale(DISSOLVE_MS, "capped");
     if (isBound || mayJoin || nowMs < this.#majorityMs + waitMs || this.own().state === "left") return changed;
@@ -419,6 +458,7 @@ export class Membership {
       else this.#gone.push(id);
       this.#out.emit({ type, member: id, name: record.name, atMs: nowMs });
     }
+    this.#noteAllReplaced(nowMs);
     this.#pendingChanges.reviewAll();
     this.#agreement.requestsChanged();
     this.#neighbours.choose(this.#agreement.view);

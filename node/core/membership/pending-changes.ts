@@ -31,8 +31,10 @@ export class PendingChanges implements ViewRequests {
     if (this.#chain === null) return;
     this.#joiners = null;
     const member = this.#chain.current.memberOf(record.id);
-    const wantsIn = member === undefined && record.state === "alive" && record.untilMs === Number.POSITIVE_INFINITY;
-    const wantsChange = member !== undefined && (record.state === "left" || weightOf(record) !== member.weight);
+    const isLeaving = record.state === "left" || this.#members.isReplaced(record.id);
+    const isAlive = record.state === "alive" && !isLeaving;
+    const wantsIn = member === undefined && isAlive && record.untilMs === Number.POSITIVE_INFINITY;
+    const wantsChange = member !== undefined && (isLeaving || weightOf(record) !== member.weight);
     if (wantsIn || wantsChange) this.#pending.add(record.id);
     else this.#pending.delete(record.id);
   }
@@ -66,7 +68,12 @@ export class PendingChanges implements ViewRequests {
   }
 
   isLeaving(id: MemberId): boolean {
-    return this.#members.get(id)?.state === "left";
+    return this.#members.get(id)?.state === "left" || this.#members.isReplaced(id);
+  }
+
+  hasReplaced(view: AgreedView): boolean {
+    for (const id of this.#members.replaced()) if (view.positionOf(id) >= 0) return true;
+    return false;
   }
 
   weightOf(member: ViewMember): number {

@@ -24,6 +24,7 @@ export function viewRequestsOf(requests: Requests): ViewRequests {
     wantsIn: ({ id, incarnation }) => requests.joining.includes(id) && incarnation === 1,
     joiners: (view) => [...requests.joining].filter((id) => view.positionOf(id) < 0).map((id) => viewMember(id)),
     isLeaving: (id) => requests.leaving.includes(id),
+    hasReplaced: () => false,
     weightOf: (member) => member.weight,
   };
 }

@@ -15,6 +15,7 @@ import {
   MAX_TIMEOUT_WINDOWS,
   TIMEOUT_WINDOWS,
 } from "../../limits.ts";
+import type { Promises } from "../../stable-state.ts";
 import {
   count,
   emptyBitset,
@@ -42,6 +43,8 @@ function digestOf(key: string): number {
   return 1 + hash32(key, 1) * 2 ** 20 + (hash32(key, 2) >>> 12);
 }
 
+const NO_PROMISES: Promises = { floor: Number.NEGATIVE_INFINITY, lock: null };
+
 interface Proposal {
   readonly ballot: number;
   readonly change: ViewChange;
@@ -63,8 +66,9 @@ interface Proposal {
  */
 export class Ballots {
   readonly #view: AgreedView;
-  /** This agent's position in the view, or -1 if it is not a member and only follows the ballots. */
-  readonly #self: number;
+  /** The position in the view for which this agent votes, or -1 if it only follows the ballots. */
+  #self: number;
+  #promises = NO_PROMISES;
   readonly #proposals = new Set<Proposal>();
   /** Proposals are indexed first by the key of their change, which is a long string, and then by ballot number. */
   readonly #byKey = new Map<string, Map<number, Proposal>>();
@@ -92,6 +96,28 @@ export class Ballots {
     this.#view = view;
     this.#self = self;
     this.#dropped = dropped;
+  }
+
+  /** Returns what this agent must not forget. The result is the same object until the next vote or lock. */
+  get promises(): Promises {
+    return this.#promises;
+  }
+
+  /** Goes on voting for the member at `position`, which has made these promises. */
+  resume(position: number, promises: Promises = NO_PROMISES): void {
+    assert(this.#vote === null, "an agent votes for only one member of a view");
+    this.#promises = promises;
+    const { floor, lock } = promises;
+    if (position < 0) return;
+    if (lock !== null) {
+      this.#lock = this.#proposal(lock.ballot, lock.change, true);
+      if (this.#lock === null) return;
+      insert(this.#lock.locks, position);
+      this.#lock.isLocked = true;
+      this.#markUnsent(this.#lock);
+    }
+    this.#floor = floor;
+    this.#self = position;
   }
 
   /** Merges the votes and locks of a received ballot. Returns true if any of them were new. */
@@ -147,7 +173,12 @@ export class Ballots {
 
   #promise(proposal: Proposal, window: number): void {
     assert(proposal.ballot >= this.#floor, "a member keeps its promise to take no part in a lower ballot");
+    assert(proposal.ballot >= this.#promises.floor, "a restarted agent keeps the promises of its predecessor");
     this.#floor = proposal.ballot;
+    this.#promises = {
+      floor: this.#floor,
+      lock: this.#lock && { ballot: this.#lock.ballot, change: this.#lock.change },
+    };
     this.#vote = proposal;
     this.#votedWindow = window;
     this.#retryWindow = window + this.#scaled(this.#timeoutWindows);

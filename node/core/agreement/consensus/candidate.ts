@@ -15,7 +15,10 @@ export interface ViewRequests {
   /** Returns the agents that ask to join, sorted by id. Their `fromWindow` is ignored. */
   joiners(view: AgreedView): readonly ViewMember[];
   wantsIn(joiner: ViewMember): boolean;
+  /** Returns true if the agent has asked to leave, or if a restarted agent has taken its place. */
   isLeaving(id: MemberId): boolean;
+  /** Returns true if a restarted agent has taken the place of any member of the view. */
+  hasReplaced(view: AgreedView): boolean;
   /** Returns the weight that the member asks for. */
   weightOf(member: ViewMember): number;
 }
@@ -26,6 +29,7 @@ export const NO_REQUESTS: ViewRequests = {
   joiners: () => [],
   wantsIn: () => false,
   isLeaving: () => false,
+  hasReplaced: () => false,
   weightOf: ({ weight }) => weight,
 };
 

@@ -55,7 +55,9 @@ export class Proposer {
     // Members that are short of CPU learn of joiners so slowly that each candidate seems settled, although all differ.
     const isCheap = wanted.added.length <= (slowdown.isActive ? 1 : MAX_SMALL_CHANGE);
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
-    if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
+    // A restarted agent votes for its predecessor's removal only together with its own admission.
+    if (!isEmpty(excluded) && !this.#requests.hasReplaced(view))
+      return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
     const turnOf = (ms: number): number => Math.floor(windowOf(ms) / slowdown.scale(1, "capped"));
     const step = (turnOf(nowMs) - turnOf(this.#debounce.firstMs)) % OPENING_CYCLE_WINDOWS;
     return { wanted, mayOpen: openers(view, turnOf(nowMs), 2 ** step).includes(self) };

@@ -44,6 +44,8 @@ export class Acks {
    * this way, because they cannot send heartbeats under it.
    */
   readonly #reported = new Map<MemberId, ReportedAdoption>();
+  /** Maps each member that is known to be dead to the last window in which it may have been alive. */
+  readonly #deadAfter = new Map<MemberId, number>();
   /** This counter rises on every change, so that callers can invalidate their caches. */
   changes = 0;
   /** Caches the results of `movedOn` by view and window until the next change. */
@@ -101,6 +103,17 @@ export class Acks {
     return true;
   }
 
+  /**
+   * Records that a member's process has ended by `untilWindow`. It then follows no view and renews no lease, which is as good
+   * as acknowledging every view. Returns true if that was new.
+   */
+  noteDead(id: MemberId, untilWindow: number): boolean {
+    if (this.#deadAfter.has(id) || !this.#chain.remembers(id)) return false;
+    this.#deadAfter.set(id, untilWindow);
+    this.#changed();
+    return true;
+  }
+
   /** Returns true if the member at `position` has sent a heartbeat under `view`. */
   hasAcked(view: AgreedView, position: number): boolean {
     return (this.#byView.get(view.number)?.since[position] ?? 0) > 0;
@@ -108,6 +121,7 @@ export class Acks {
 
   /** Returns the number of the newest view that the agent is known to have adopted before a window, or 0 if none is known. */
   of(id: MemberId, beforeWindow = Number.POSITIVE_INFINITY): number {
+    if ((this.#deadAfter.get(id) ?? Number.POSITIVE_INFINITY) < beforeWindow) return Number.POSITIVE_INFINITY;
     const reported = this.#reported.get(id);
     let newest = reported !== undefined && reported.untilWindow < beforeWindow ? reported.view : 0;
     const views = this.#chain.all();
@@ -149,6 +163,8 @@ export class Acks {
       const position = reported.view > view.number && reported.untilWindow < beforeWindow ? view.positionOf(id) : -1;
       if (position >= 0) insert(moved, position);
     }
+    for (const [id, untilWindow] of this.#deadAfter)
+      if (untilWindow < beforeWindow && view.positionOf(id) >= 0) insert(moved, view.positionOf(id));
     return moved;
   }
 
@@ -157,6 +173,7 @@ export class Acks {
     this.#changed();
     for (const number of this.#byView.keys()) if (this.#chain.at(number) === undefined) this.#byView.delete(number);
     for (const id of this.#reported.keys()) if (!this.#chain.remembers(id)) this.#reported.delete(id);
+    for (const id of this.#deadAfter.keys()) if (!this.#chain.remembers(id)) this.#deadAfter.delete(id);
   }
 
   #changed(): void {

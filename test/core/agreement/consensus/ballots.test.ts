@@ -412,3 +412,31 @@ describe("received ballots", () => {
     assert.equal(a.all().length, BALLOTS_KEPT);
   });
 });
+
+describe("an agent that votes in the place of a dead member", () => {
+  function successorOf(dead: Ballots, id: string): Ballots {
+    const ballots = new Ballots(VIEW, -1);
+    ballots.resume(VIEW.positionOf(id), structuredClone(dead.promises));
+    return ballots;
+  }
+
+  it("casts no second vote in a ballot, and locks no lower one", () => {
+    const dead = voter("a");
+    dead.vote(without("e"), W, any);
+    const successor = successorOf(dead, "a");
+    successor.merge(ballot(without("d"), "bc"), W);
+    successor.merge(ballot(without("c", W - 1), "bde", "", W - 1), W);
+    successor.vote(without("d"), W, any);
+    successor.lock(W);
+    assert.deepEqual(formatBallots(successor), ["100 -d bc/", "99 -c bde/"]);
+  });
+
+  it("tells of a lock that only the dead member knew, and votes for nothing else", () => {
+    const dead = voter("a", ballot(without("e"), "bcd"));
+    dead.lock(W);
+    const successor = successorOf(dead, "a");
+    assert.equal(successor.takeUpdates().length, 1);
+    successor.vote(without("a", W + 9), W + 9, any);
+    assert.deepEqual(formatBallots(successor), ["100 -e /a", "109 -e a/"]);
+  });
+});

@@ -1,0 +1,199 @@
+// Keeps the core's stable state in the state directory, and finds the state that a killed process has left there.
+//
+// A file is named after the boot of the kernel, the network namespace and the address on which its agent listens. Only one
+// process at a time can listen there, so the port is the file's lock: an agent that has bound it knows that the file's
+// last writer is dead, even if the directory is shared or was copied. The same boot also means that the kernel still has
+// every write, so none needs to wait for the disk.
+
+import { hash } from "node:crypto";
+import * as fs from "node:fs";
+import { readdir, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { deserialize, serialize } from "node:v8";
+import { privateKeyFromRaw } from "@libp2p/crypto/keys";
+import type { Ed25519PrivateKey } from "@libp2p/interface";
+import { fileReason } from "../../common/file-errors.ts";
+import type { SelfDescription } from "../../core/events.ts";
+import type { MemberId } from "../../core/records.ts";
+import type { StableState } from "../../core/stable-state.ts";
+import { signSuccessor } from "../../wire/signing.ts";
+import type { Logger } from "../log.ts";
+
+/** This rises when `Content` or `StableState` changes. A file of another format is not used. */
+const FORMAT = 1;
+/** A file begins with the length and the SHA-256 of its content. What follows the content is left from earlier writes. */
+const HEADER_BYTES = 4 + 32;
+/** The state of 10,000 members takes a few megabytes, so a larger file is damaged. */
+const MAX_FILE_BYTES = 64 * 1024 * 1024;
+/** Other agents' files are removed at this age. An agent that is still alive then writes a new one with its next run. */
+const ABANDONED_MS = 30 * 86_400_000;
+const FILE_NAME = /^[0-9a-f]{32}\.state$/;
+
+interface Content {
+  readonly format: number;
+  /** This identifies the file itself. A copy may lack later votes, and must not be taken for the original. */
+  readonly inode: string;
+  readonly state: StableState | null;
+  /** These are the private keys of the state's agents. */
+  readonly keys: ReadonlyMap<MemberId, Uint8Array>;
+}
+
+export interface Owner {
+  readonly id: MemberId;
+  readonly key: Ed25519PrivateKey;
+  /** The owner has bound this address. It is null if the system chose the port, which the next process will not get. */
+  readonly boundTo: string | null;
+}
+
+type Log = Pick<Logger, "info" | "warn">;
+
+export class StateFile {
+  inherited: SelfDescription["inherited"];
+  readonly #path: string;
+  readonly #log: Log;
+  readonly #keys: Map<MemberId, Uint8Array>;
+  #descriptor: number | null = null;
+  #state: StableState | null = null;
+  #hasFailed = false;
+
+  private constructor(path: string, owner: Owner, log: Log) {
+    this.#path = path;
+    this.#log = log;
+    this.#keys = new Map([[owner.id, owner.key.raw]]);
+  }
+
+  /** Logs whether the agent takes a killed one's place. Returns null if no later process could use the file. Never throws. */
+  static open(directory: string, owner: Owner, log: Log): StateFile | null {
+    const host = hostIdentity();
+    if (owner.boundTo === null || host === null) {
+      log.info(
+        asNewMember(host === null ? "only Linux can tell that an earlier agent is dead" : "it has no fixed port"),
+      );
+      return null;
+    }
+    const name = `${hash("sha256", `${host} ${owner.boundTo}`).slice(0, 32)}.state`;
+    const file = new StateFile(join(directory, "agents", name), owner, log);
+    file.#start(owner.id);
+    void removeAbandoned(dirname(file.#path));
+    return file;
+  }
+
+  #start(self: MemberId): void {
+    const found = read(this.#path);
+    const state = typeof found === "string" ? null : (found?.state ?? null);
+    if (typeof found === "object") for (const [id, key] of found?.keys ?? []) this.#keys.set(id, key);
+    // An agent that cannot write would leave its own votes out of the state.
+    const failure = this.#tryWrite(state);
+    this.#hasFailed = failure !== null;
+    if (failure !== null) return this.#log.warn(`${asNewMember(failure)}; ${CANNOT_RESUME}`);
+    if (typeof found === "string") return this.#log.warn(asNewMember(`${this.#path} is not used: ${found}`));
+    if (state === null)
+      return this.#log.info(asNewMember(`${dirname(this.#path)} has no state of a run from this machine and address`));
+    const keyOf = (id: MemberId) => privateKeyFromRaw(this.#keys.get(id)!) as Ed25519PrivateKey;
+    const predecessors = state.agents.map((id) => ({ id, signature: signSuccessor(self, keyOf(id)) }));
+    this.inherited = { state, predecessors };
+    const facts = { predecessor: state.agents.at(-1), runs: state.runs.map(({ id }) => id) };
+    this.#log.info(facts, "this agent takes the place of one that ended during a run");
+  }
+
+  /** Replaces the state, and returns only when the kernel has it. If that fails, the file is emptied. */
+  write(state: StableState | null): void {
+    const failure = this.#tryWrite(state);
+    if (failure !== null && !this.#hasFailed) this.#log.warn(`${failure}; ${CANNOT_RESUME}`);
+    this.#hasFailed = failure !== null;
+  }
+
+  /** The file stays if the agent still has a vote in a run. */
+  close(): void {
+    if (this.#state === null) attempt(() => fs.rmSync(this.#path));
+    this.#closeDescriptor();
+  }
+
+  #tryWrite(state: StableState | null): string | null {
+    try {
+      const descriptor = this.#opened();
+      const keys = new Map(state?.agents.map((id) => [id, this.#keys.get(id)!]));
+      const content = serialize({ format: FORMAT, inode: inodeOf(descriptor), state, keys } satisfies Content);
+      const bytes = Buffer.concat([Buffer.alloc(4), hash("sha256", content, "buffer"), content]);
+      bytes.writeUInt32BE(content.length);
+      // Overwriting needs no new space and no change of the directory, and a write that is cut short fails the checksum.
+      for (let at = 0; at < bytes.length;) at += fs.writeSync(descriptor, bytes, at, bytes.length - at, at);
+      this.#state = state;
+      return null;
+    } catch (error) {
+      attempt(() => fs.ftruncateSync(this.#descriptor!));
+      attempt(() => fs.rmSync(this.#path));
+      this.#closeDescriptor();
+      this.#state = null;
+      return `${this.#path} cannot be written: ${fileReason(error, "write")}`;
+    }
+  }
+
+  #opened(): number {
+    if (this.#descriptor !== null && fs.fstatSync(this.#descriptor).nlink > 0) return this.#descriptor;
+    this.#closeDescriptor();
+    fs.mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 });
+    const { O_RDWR, O_CREAT, O_NOFOLLOW } = fs.constants;
+    this.#descriptor = fs.openSync(this.#path, O_RDWR | O_CREAT | O_NOFOLLOW, 0o600);
+    return this.#descriptor;
+  }
+
+  #closeDescriptor(): void {
+    attempt(() => fs.closeSync(this.#descriptor!));
+    this.#descriptor = null;
+  }
+}
+
+const CANNOT_RESUME = "if most agents are killed, a run cannot go on with this one, so choose another --state-dir";
+
+function asNewMember(reason: string): string {
+  return `this agent starts as a new member, because ${reason}`;
+}
+
+/** Returns the file's content, the reason why it is not used, or null if there is no file. */
+function read(path: string): Content | string | null {
+  try {
+    const status = fs.statSync(path, { throwIfNoEntry: false });
+    if (status === undefined) return null;
+    const bytes = status.isFile() && status.size <= MAX_FILE_BYTES ? fs.readFileSync(path) : Buffer.alloc(0);
+    const end = HEADER_BYTES + (bytes.length < HEADER_BYTES ? 0 : bytes.readUInt32BE());
+    const serialized = bytes.subarray(HEADER_BYTES, end);
+    if (!hash("sha256", serialized, "buffer").equals(bytes.subarray(4, HEADER_BYTES))) return "it is damaged";
+    const content = deserialize(serialized) as Content;
+    if (content.format !== FORMAT) return "another release has written it";
+    return content.inode === inodeOf(path) ? content : "it is a copy";
+  } catch (error) {
+    return fileReason(error, "read");
+  }
+}
+
+function inodeOf(file: string | number): string {
+  const { ino, birthtimeNs } =
+    typeof file === "string" ? fs.statSync(file, { bigint: true }) : fs.fstatSync(file, { bigint: true });
+  return `${ino} ${birthtimeNs}`;
+}
+
+/** The containers of a pod share its network namespace, which outlives them. */
+function hostIdentity(): string | null {
+  try {
+    return `${fs.readFileSync("/proc/sys/kernel/random/boot_id", "latin1")} ${fs.readlinkSync("/proc/self/ns/net")}`;
+  } catch {
+    return null;
+  }
+}
+
+/** Each killed pod leaves a file on a shared volume. A failure here costs only space. */
+async function removeAbandoned(folder: string): Promise<void> {
+  for (const name of await readdir(folder).catch(() => [])) {
+    const status = FILE_NAME.test(name) ? await stat(join(folder, name)).catch(() => null) : null;
+    if (status !== null && Date.now() - status.mtimeMs > ABANDONED_MS) await rm(join(folder, name)).catch(() => {});
+  }
+}
+
+function attempt(work: () => void): void {
+  try {
+    work();
+  } catch {
+    // The file is already gone, or the disk takes no change at all. In that case the next process cannot write either.
+  }
+}
