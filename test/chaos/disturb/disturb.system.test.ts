@@ -8,7 +8,7 @@ import { describeSchedule, scheduleOf } from "./schedule.ts";
 import { Swarm } from "./swarm.ts";
 import { runTrial } from "./trial.ts";
 
-/** Together they have every kind of disturbance, plans and scripts, and unique rows. Those with the same number of workers share agents. */
+/** Together they have every kind of disturbance but restarts (test/integration/restart.system.test.ts), plans and scripts, and unique rows. Those with the same number of workers share agents. */
 const SEEDS = [26, 44, 9, 11, 13, 37];
 
 describe("real agents under random disturbances send nothing twice and account for the rest", () => {

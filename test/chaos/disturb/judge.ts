@@ -10,9 +10,14 @@ export const STALL_LIMIT_MS = 700;
 /** After a stall of the machine of this length, agents suspect each other and the command may give up. */
 const STARVED_MS = 1000;
 
+/** No lease outlasts a kill by this long, so a later request shows that the swarm has a quorum again. */
+const RESUMED_MS = 6000;
+
 export interface Seen {
   /** The number of each request that the target received. */
   readonly numbers: readonly number[];
+  /** This is the time from the first request to the last. */
+  readonly lastedMs: number;
   readonly code: number | null;
   readonly summary: Summary | null;
   readonly stderr: string;
@@ -21,7 +26,7 @@ export interface Seen {
 
 /** Returns why iterations may be missing, or null if none may. */
 export function excuseOf({ disturbances }: Schedule, machineStallMs: number): "kill" | "stall" | "machine" | null {
-  if (disturbances.some(({ kind }) => kind === "kill")) return "kill";
+  if (disturbances.some(({ kind }) => kind === "kill" || kind === "restart")) return "kill";
   const stalls = disturbances.filter((one) => one.kind === "stall");
   const totals = [...Map.groupBy(stalls, ({ agent }) => agent).values()].map((own) =>
     sum(own.map(({ forMs }) => forMs)),
@@ -36,12 +41,13 @@ export function isSpoilt({ numbers, code, machineStallMs }: Seen): boolean {
 }
 
 /** Returns what is wrong with a run. */
-export function faultsOf(schedule: Schedule, { numbers, code, summary, stderr, machineStallMs }: Seen): string[] {
+export function faultsOf(schedule: Schedule, seen: Seen): string[] {
+  const { numbers, lastedMs, code, summary, stderr, machineStallMs } = seen;
   if (summary === null) return [`there is no summary: ${stderr.slice(-500)}`];
   const { scheduled, started, completed, lost } = summary.iterations;
   const dropped = sum(Object.values(summary.iterations.dropped));
   const isExcused = excuseOf(schedule, machineStallMs) !== null;
-  const planned = plannedOf(schedule.workload);
+  const planned = plannedOf(schedule);
   const distinct = new Set(numbers);
   const received = numbers.length;
   const twice = numbers.toSorted((a, b) => a - b).filter((number, i, sorted) => number === sorted[i - 1]);
@@ -49,9 +55,11 @@ export function faultsOf(schedule: Schedule, { numbers, code, summary, stderr, m
   const isScaled = schedule.disturbances.some(({ kind }) => kind === "scale");
   // What an agent sent after its last report counts as lost. VUs have no schedule, so nothing bounds it for them.
   const unreported = !isExcused ? 0 : planned === null ? Number.POSITIVE_INFINITY : lost;
+  const restart = schedule.disturbances.find(({ kind }) => kind === "restart");
   const checks: [isRight: boolean, fault: string][] = [
     [twice.length === 0, `${twice.length} sent twice: ${twice.slice(0, 10)}`],
     [isExcused || missing.length === 0, `${missing.length} missing: ${missing.slice(0, 10)}`],
+    [restart === undefined || lastedMs > restart.atMs + RESUMED_MS, `the load ended after ${lastedMs} ms`],
     [received > 0 && summary.state === "finished", `the run is ${summary.state} after ${received} requests`],
     [planned === null || isScaled || scheduled === planned, `${scheduled} scheduled instead of ${planned}`],
     [planned === null || distinct.size + missing.length === scheduled, "a number beyond the schedule was sent"],

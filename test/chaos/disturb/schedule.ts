@@ -3,7 +3,9 @@
 import { Random } from "../../support/random.ts";
 
 export const AGENTS = 4;
-export const SECONDS = 8;
+const SECONDS = 8;
+/** Every fifth seed has a restart. Its run is longer, so that the agents have time to come back on a busy machine. */
+const RESTART = { everySeeds: 5, seconds: 24 };
 
 export const WORKLOADS = [
   "plan arrivals",
@@ -20,6 +22,8 @@ export type Workload = (typeof WORKLOADS)[number];
 export type Disturbance = { readonly atMs: number } & (
   | { readonly kind: "stall"; readonly agent: number; readonly forMs: number }
   | { readonly kind: "leave" | "kill"; readonly agent: number }
+  /** These agents are killed, and start again with their address and state directory. */
+  | { readonly kind: "restart"; readonly agents: readonly number[]; readonly afterMs: number }
   | { readonly kind: "join" }
   | { readonly kind: "scale"; readonly factor: number }
 );
@@ -28,6 +32,7 @@ export interface Schedule {
   readonly seed: number;
   readonly workload: Workload;
   readonly workers: number;
+  readonly seconds: number;
   /** The times count from the first request. */
   readonly disturbances: readonly Disturbance[];
 }
@@ -46,7 +51,23 @@ export function scheduleOf(seed: number): Schedule {
     const same = "agent" in first && random.next() < 0.5 ? first.agent : null;
     disturbances.push(draw(random, workload, disturbances, nearMs + random.integer(-200, 200), same));
   }
-  return { seed, workload, workers, disturbances: disturbances.sort((a, b) => a.atMs - b.atMs) };
+  const hasRestart = seed % RESTART.everySeeds === 0;
+  const all = hasRestart ? withRestart(random, disturbances) : disturbances;
+  const seconds = hasRestart ? RESTART.seconds : SECONDS;
+  return { seed, workload, workers, seconds, disturbances: all.sort((a, b) => a.atMs - b.atMs) };
+}
+
+/** No agent goes for good, so the run must resume. The kill is often close to another disturbance. */
+function withRestart(random: Random, others: readonly Disturbance[]): Disturbance[] {
+  const agents = random.pick([
+    [1, 2, 3],
+    [1, 2, 3],
+    [1, 2],
+    [2, 3],
+  ]);
+  const atMs = Math.max(200, random.pick(others).atMs + random.integer(-200, 600));
+  const kept = others.filter(({ kind }) => kind !== "leave" && kind !== "kill");
+  return [...kept, { atMs, kind: "restart", agents, afterMs: random.integer(0, 3000) }];
 }
 
 /** At most two agents go and at most one is killed, so that most runs keep a quorum. */
@@ -75,6 +96,7 @@ function draw(
 
 export function describeSchedule({ seed, workload, workers, disturbances }: Schedule): string {
   const events = disturbances.map((one) => {
+    if (one.kind === "restart") return `${one.atMs} ms restart agents ${one.agents.join(" ")} after ${one.afterMs} ms`;
     const size = one.kind === "stall" ? ` for ${one.forMs} ms` : one.kind === "scale" ? ` to ${one.factor}` : "";
     return `${one.atMs} ms ${one.kind}${"agent" in one ? ` agent ${one.agent}` : ""}${size}`;
   });

@@ -1,10 +1,14 @@
 // Keeps real agents on loopback for one seed after another, and replaces those that have gone.
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
-import { PRIVATE_FOLDERS } from "../../support/cli.ts";
+import { PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { signalFamily } from "./processes.ts";
 import { AGENTS } from "./schedule.ts";
@@ -22,12 +26,17 @@ export class Swarm {
   agents: Agent[] = [];
   #workers = 0;
   readonly #main: string;
+  /** All agents share one state directory, as pods do that share a volume. */
+  readonly #stateDir = temporaryFolder();
   readonly #children = new Set<ChildProcess>();
 
   /** `main` is the program's bundle. */
   constructor(main: string) {
     this.#main = main;
-    process.once("exit", () => this.kill());
+    process.once("exit", () => {
+      this.kill();
+      rmSync(this.#stateDir, { recursive: true, force: true, maxRetries: 3 });
+    });
   }
 
   get pids(): number[] {
@@ -47,9 +56,17 @@ export class Swarm {
     if (this.#children.has(child)) signalFamily(child.pid!, signal);
   }
 
-  async join(): Promise<void> {
+  /** Kills an agent, and starts another one at its address. */
+  async restart(agent: Agent, afterMs: number): Promise<Agent> {
+    const exited = once(agent.process, "exit");
+    this.signal(agent, "SIGKILL");
+    await Promise.all([exited, sleep(afterMs)]);
+    return this.join(agent.listen);
+  }
+
+  async join(listen?: string): Promise<Agent> {
     const join = this.agents.length === 0 ? [] : ["--join", this.agents[0]!.listen];
-    const addresses = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0"];
+    const addresses = ["--listen", listen ?? (await freeAddress()), "--api", "127.0.0.1:0"];
     const child = this.spawn(
       "agent",
       ...addresses,
@@ -57,12 +74,15 @@ export class Swarm {
       String(this.#workers),
       "--json",
       "--allow-scripts",
+      "--state-dir",
+      this.#stateDir,
       ...join,
     );
     const lines = createInterface(child.stdout!);
     const [line] = await Promise.race([once(lines, "line"), once(lines, "close")]);
     if (line === undefined) throw new Error("an agent ended before it was ready");
     this.agents.push({ ...JSON.parse(line), process: child });
+    return this.agents.at(-1)!;
   }
 
   /** Resolves when exactly `AGENTS` agents with this many workers are left, and each sees a share for all of them. */
@@ -80,6 +100,21 @@ export class Swarm {
   kill(): void {
     for (const child of this.#children) this.signal({ process: child }, "SIGKILL");
     this.agents = [];
+  }
+}
+
+/** The system gives no connection a port of this range, so the address stays free while its agent is down. */
+async function freeAddress(): Promise<string> {
+  for (;;) {
+    const port = randomInt(10_000, 30_000);
+    const server = createServer().listen(port, "127.0.0.1");
+    const isFree = await once(server, "listening").then(
+      () => true,
+      () => false,
+    );
+    if (!isFree) continue;
+    await once(server.close(), "close");
+    return `127.0.0.1:${port}`;
   }
 }
 

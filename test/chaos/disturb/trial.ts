@@ -29,7 +29,9 @@ async function attempt(swarm: Swarm, schedule: Schedule): Promise<Seen> {
   await swarm.restore(schedule.workers);
   const agents = [...swarm.agents];
   const numbers: number[] = [];
+  const timesMs: number[] = [];
   const target = createServer((request, response) => {
+    timesMs.push(performance.now());
     numbers.push(Number(request.url!.slice(1)));
     response.end();
   });
@@ -38,7 +40,7 @@ async function attempt(swarm: Swarm, schedule: Schedule): Promise<Seen> {
   await once(target.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(target.address() as AddressInfo).port}`;
   const folder = temporaryFolder();
-  const file = writeWorkload(folder, `seed-${schedule.seed}`, schedule.workload, url);
+  const file = writeWorkload(folder, `seed-${schedule.seed}`, schedule, url);
   const stalls = new MachineStalls(() => agents.map((agent) => agent.process.pid!));
   const command = swarm.spawn("publish", file, "--to", agents[0]!.api, "--json", "-");
   const timer = setTimeout(() => command.kill("SIGKILL"), PATIENCE_MS);
@@ -48,7 +50,8 @@ async function attempt(swarm: Swarm, schedule: Schedule): Promise<Seen> {
     await Promise.all(schedule.disturbances.map((one) => sleep(one.atMs).then(() => disturb(swarm, agents, one))));
     const [stdout, stderr, [code]] = await ended;
     const summary = stdout.startsWith("{") ? JSON.parse(stdout) : null;
-    return { numbers, code, summary, stderr, machineStallMs: Math.round(stalls.worstMs) };
+    const lastedMs = Math.round((timesMs.at(-1) ?? 0) - (timesMs[0] ?? 0));
+    return { numbers, lastedMs, code, summary, stderr, machineStallMs: Math.round(stalls.worstMs) };
   } finally {
     clearTimeout(timer);
     stalls.stop();
@@ -67,6 +70,8 @@ async function disturb(swarm: Swarm, agents: readonly Agent[], disturbance: Dist
       return agents[disturbance.agent]!.process.kill("SIGTERM");
     case "kill":
       return swarm.signal(agents[disturbance.agent]!, "SIGKILL");
+    case "restart":
+      return Promise.all(disturbance.agents.map((index) => swarm.restart(agents[index]!, disturbance.afterMs)));
     case "join":
       return swarm.join();
     case "scale": {
