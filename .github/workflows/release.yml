@@ -5,7 +5,18 @@ on:
 permissions:
   contents: read
 jobs:
+  runner:
+    # Without a runner, the test workflow would skip the system tests and still pass.
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - name: Require a runner for the system tests
+        if: vars.SYSTEM_RUNNER == ''
+        run: |
+          echo "::error::A release needs the system tests. Set the variable SYSTEM_RUNNER, as test.yml explains."
+          exit 1
   test:
+    needs: runner
     uses: ./.github/workflows/test.yml
   release:
     needs: test
@@ -19,18 +30,18 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with: { node-version: 22 }
-      - uses: azure/setup-helm@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: azure/setup-helm@v5
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
       - name: Name the images after this repository, in GitHub's own registry
         run: |
           echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
           echo "VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
       - name: Build the package, the chart and the bill of materials
-        run: .ci/release "$VERSION" "$RUNNER_TEMP/release"
+        run: .ci/release "$VERSION" "$RUNNER_TEMP/release" "$IMAGE"
       - name: Build and push the images
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
@@ -41,7 +52,9 @@ jobs:
               --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
               --tag "$IMAGE$suffix:$VERSION" --push .
           done
-      - uses: actions/attest-build-provenance@v2
+      # Most plans of GitHub store no attestations for a private repository.
+      - uses: actions/attest-build-provenance@v3
+        if: ${{ !github.event.repository.private }}
         with:
           subject-path: ${{ runner.temp }}/release/*.tgz
       - name: Make a draft of the release, for a maintainer to publish

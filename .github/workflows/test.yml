@@ -11,10 +11,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         # Some tests run the previous release, which they take from the history.
         with: { fetch-depth: 0 }
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with: { node-version: 22, cache: npm }
       - run: npm run check
       - run: npm test
@@ -22,11 +22,11 @@ jobs:
       - run: npm run docs:build
   system:
     # The system tests need root, Debian's packages, micromamba, and cgroup v1 for the cluster. No hosted runner has all
-    # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does.
+    # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does. A release needs them.
     if: vars.SYSTEM_RUNNER != '' && github.event_name != 'pull_request'
     runs-on: ${{ vars.SYSTEM_RUNNER }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - run: .ci/run
