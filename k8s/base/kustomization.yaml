@@ -8,3 +8,4 @@ resources:
   - config.yaml
   - service.yaml
   - network-policy.yaml
+  - network-policy-ipv6.yaml

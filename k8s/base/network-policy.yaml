@@ -38,25 +38,27 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # This rule covers targets and metrics receivers. It allows everything except link-local addresses and cloud
-    # metadata services, so narrow it to your targets.
+    # EKS's policy agent closes all ports of an `except` block unless a narrower block opens one, so this rule names
+    # NodeLocal DNSCache and Amazon's resolver.
     - to:
-        # Pods need a selector, because Cilium (used on AKS and GKE) does not match them by address block. It does not
-        # match nodes that way either, so a target with hostNetwork needs a rule without `to`.
-        - namespaceSelector: {}
+        - ipBlock:
+            cidr: 169.254.20.10/32
+        - ipBlock:
+            cidr: 169.254.169.253/32
+      ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+    # This rule covers targets and metrics receivers. It allows everything except link-local addresses and cloud
+    # metadata services, so narrow it to your targets. network-policy-ipv6.yaml does the same for IPv6.
+    - to:
         - ipBlock:
             cidr: 0.0.0.0/0
             except:
               - 100.100.100.200/32
               - 168.63.129.16/32
               - 169.254.0.0/16
-        - ipBlock:
-            cidr: ::/0
-            except:
-              - fd00:42::42/128
-              - fd00:c1::a9fe:a9fe/128
-              - fd00:100::100:200/128
-              - fd00:ec2::/32
-              - fd00:a9fe:a9fe::1/128
-              - fd20:ce::254/128
-              - fe80::/10
+        # Pods need a selector, because Cilium (used on AKS and GKE) does not match them by address block. It does not
+        # match nodes that way either, so a target with hostNetwork needs a rule without `to`.
+        - namespaceSelector: {}

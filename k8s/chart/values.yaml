@@ -141,6 +141,13 @@ commonAnnotations: {}
 podLabels: {}
 podAnnotations: {}
 
+# These fields are set in the security context of every agent's pod. OpenShift chooses the ids itself, so set each of
+# the three to null there.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+
 # These are added to every agent's pod, in Kubernetes' own form. A change within a Secret restarts no pod.
 affinity: {}
 env: []

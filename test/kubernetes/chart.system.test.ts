@@ -255,6 +255,23 @@ describe("the Helm chart", { skip }, () => {
     }
   });
 
+  it("sets the pods' security context, and leaves the ids to OpenShift", () => {
+    const contextsOf = (values: Fields) => podsOf(templated(values)).map(({ spec }) => spec["securityContext"]);
+    const [own] = contextsOf({ podSecurityContext: { runAsUser: 1000680000, supplementalGroups: [7] } });
+    assert.partialDeepStrictEqual(own, {
+      runAsUser: 1000680000,
+      fsGroup: 65532,
+      supplementalGroups: [7],
+      runAsNonRoot: true,
+    });
+    const none = { podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null }, "demo.enabled": true };
+    for (const context of contextsOf(none))
+      assert.deepEqual(
+        Object.keys(context).filter((name) => name !== "sysctls"),
+        ["runAsNonRoot", "seccompProfile"],
+      );
+  });
+
   it("narrows the network policy, opens it for EKS Pod Identity, or leaves it out", () => {
     const api = { enabled: true, hosts: ["a.test"] };
     const policiesOf = (networkPolicy: Fields) =>
@@ -273,13 +290,14 @@ describe("the Helm chart", { skip }, () => {
     assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress[0].from, peers);
     const name = "NetworkPolicy/loadswarm-eks-pod-identity";
     assert.deepEqual(find(all, name), find(withComponents(["eks-pod-identity"]), name));
-    assert.equal(policiesOf({}).length, 2);
+    assert.ok(!all.some(({ metadata }) => metadata.name === "loadswarm-ipv6"));
+    assert.equal(policiesOf({}).length, 3);
     assert.deepEqual(policiesOf({ enabled: false, eksPodIdentity: true }), []);
   });
 
   it("renders the same without the values that the last release lacks, as in an upgrade with --reuse-values", () => {
     const added = `image.digest locust.digest imagePullSecrets commonLabels commonAnnotations affinity env envFrom
-      extraVolumes extraVolumeMounts networkPolicy priorityClassName`.split(/\s+/);
+      extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext`.split(/\s+/);
     assert.deepEqual(templated(Object.fromEntries(added.map((name) => [name, null]))), templated());
   });
 

@@ -213,11 +213,35 @@ function allowsEgress(egress: Fields[], address: string, port: number, protocol:
   return egress.some(({ to, ports }) => (to?.some(hasAddress) ?? true) && (ports?.some(hasPort) ?? true));
 }
 
+const policiesOf = (overlay: string) => objects(overlay).filter(({ kind }) => kind === "NetworkPolicy");
+const blocksOf = (rules: Fields[]) =>
+  rules.flatMap(({ to = [], ports }) => to.flatMap(({ ipBlock }: Fields) => (ipBlock ? [{ ...ipBlock, ports }] : [])));
+
 describe("the network policy", { skip }, () => {
+  it("holds although Azure's engine drops every policy that has an IPv6 block", () => {
+    const kept = policiesOf(".").filter(({ spec }) => blocksOf(spec.egress).every(({ cidr }) => !cidr.includes(":")));
+    assert.ok(kept.some(({ spec }) => spec.ingress.some(({ ports }: Fields) => ports[0].port === "mesh")));
+    const egress = kept.flatMap(({ spec }) => spec.egress);
+    assert.deepEqual(
+      [allowsEgress(egress, "10.20.0.1", 80, "TCP"), allowsEgress(egress, "169.254.169.254", 80, "TCP")],
+      [true, false],
+    );
+  });
+
+  it("opens DNS by a narrower block than any `except`, because the longest prefix alone decides on EKS", () => {
+    const blocks = blocksOf(policiesOf(".").flatMap(({ spec }) => spec.egress));
+    for (const resolver of ["169.254.20.10/32", "169.254.169.253/32", "fd00:ec2::253/128"])
+      assert.deepEqual(
+        blocks.find(({ cidr }) => cidr === resolver)?.ports.map(({ port }: Fields) => port),
+        [53, 53],
+      );
+  });
+
   it("allows DNS to the link-local resolvers of managed clusters, and no other port there", () => {
     const resolvers = ["169.254.20.10", "169.254.169.254", "169.254.10.10", "168.63.129.16", "fd00:ec2::253"];
     for (const overlay of OVERLAYS) {
-      const { egress } = find(objects(overlay), "NetworkPolicy/loadswarm")["spec"];
+      const egress = policiesOf(overlay).flatMap(({ spec }) => spec.egress ?? []);
+      assert.ok(allowsEgress(egress, "2001:db8::1", 80, "TCP"));
       for (const protocol of ["UDP", "TCP"]) {
         assert.ok(allowsEgress(egress, "10.20.0.1", 80, protocol), "a target stays reachable");
         for (const address of resolvers) {
@@ -258,10 +282,10 @@ describe("scaling", { skip }, () => {
 });
 
 describe("overlays/dev", { skip }, () => {
-  it("allows the target of the plan that docs/kubernetes.md names for kind", () => {
+  it("allows the target of the plan that docs/kubernetes.md names for it", () => {
     const kind = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8")
       .split("\n")
-      .find((line) => line.startsWith("| **kind**"))!;
+      .find((line) => line.includes("kubectl apply -k k8s/overlays/dev"))!;
     const all = objects("overlays/dev");
     const parsed = parsePlan(readFileSync(join(K8S, "..", / publish (\S+) /.exec(kind)![1]!), "utf8"));
     assert.ok(parsed.ok);

@@ -2,27 +2,35 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { after, it } from "node:test";
+import { parse } from "yaml";
 import { read, ROOT } from "../conventions/repository.ts";
 import { helmMissing, objectsOf, PROGRAM_FOLDERS, tool } from "../kubernetes/manifest.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 const { version, dependencies, devDependencies } = JSON.parse(read("package.json"));
 const skipWithout = (missing) => ({ skip: !process.env.CI && (missing ?? false) });
-const env = { ...process.env, PATH: PROGRAM_FOLDERS.join(delimiter) };
+const IMAGE = "registry.test/team/swarm";
+const github = { GITHUB_SERVER_URL: "https://github.test", GITHUB_REPOSITORY: "team/swarm" };
+const env = { ...process.env, ...github, PATH: PROGRAM_FOLDERS.join(delimiter) };
 const run = (program, args, cwd = ROOT) => execFileSync(program, args, { cwd, env, encoding: "utf8" });
 const folder = temporaryFolder();
 after(() => rmSync(folder, { recursive: true }));
 
 it("builds a package, a chart that renders and a bill of materials", skipWithout(helmMissing), () => {
-  run(".ci/release", [version, folder]);
+  run(".ci/release", [version, folder, IMAGE]);
   run("sha256sum", ["--check", "SHA256SUMS"], folder);
   assert.match(run("tar", ["-tzf", `loadswarm-${version}.tgz`], folder), /^package\/node\/package\/launcher\.mjs$/m);
   const objects = objectsOf(run("helm", ["template", "loadswarm", `loadswarm-chart-${version}.tgz`], folder));
   const [pods] = objects.flatMap(({ spec }) => spec?.template ?? []);
-  assert.ok(pods.spec.containers[0].image.endsWith(`:${version}`));
+  assert.equal(pods.spec.containers[0].image, `${IMAGE}:${version}`);
+  const unpacked = join(folder, "package");
+  run("tar", ["-xzf", `loadswarm-${version}.tgz`], folder);
+  symlinkSync(join(ROOT, "node_modules"), join(unpacked, "node_modules"));
+  const made = run(process.execPath, ["node/main.ts", "up", "k8s://a", "--locust", "--dry-run"], unpacked);
+  assert.ok(made.includes(`image: ${IMAGE}-locust:${version}\n`));
   const names = JSON.parse(readFileSync(join(folder, `loadswarm-${version}.cdx.json`))).components.map(
     ({ name }) => name,
   );
@@ -31,7 +39,9 @@ it("builds a package, a chart that renders and a bill of materials", skipWithout
     [],
   );
   assert.ok("oxlint" in devDependencies && !names.includes("oxlint"));
-  assert.match(readFileSync(join(folder, "notes.md"), "utf8"), /^\n### /);
+  const notes = readFileSync(join(folder, "notes.md"), "utf8");
+  assert.match(notes, /^\n### /);
+  assert.doesNotMatch(notes, /\]\((?!https:|#)/);
 });
 
 it("refuses a tag that is not the package's version", skipWithout(helmMissing), () => {
@@ -41,6 +51,13 @@ it("refuses a tag that is not the package's version", skipWithout(helmMissing), 
     encoding: "utf8",
   });
   assert.deepEqual([status, stderr], [2, `.ci/release: package.json has the version ${version}, and not 99.0.0.\n`]);
+});
+
+it("makes no release without the system tests", () => {
+  const { jobs } = parse(read(".github/workflows/release.yml"));
+  assert.deepEqual([jobs.release.needs, jobs.test.needs], ["test", "runner"]);
+  const [{ if: condition, run: script }] = jobs.runner.steps;
+  assert.deepEqual([condition, spawnSync("bash", ["-c", script]).status], ["vars.SYSTEM_RUNNER == ''", 1]);
 });
 
 it(

@@ -60,6 +60,15 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Removes from a pod the ids that podSecurityContext lacks. An upgrade with --reuse-values may lack the value. It takes {values, spec}. */}}
+{{- define "loadswarm.userIds" -}}
+{{- if kindIs "map" .values.podSecurityContext -}}
+{{- range list "runAsUser" "runAsGroup" "fsGroup" -}}
+{{- if kindIs "invalid" (index $.values.podSecurityContext .) }}{{ $_ := unset $.spec.securityContext . }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Applies the values zone and mesh to the agent's container. It takes {values, agent}. */}}
 {{- define "loadswarm.site" -}}
 {{- $mode := (.values.mesh).mode | default "closed" -}}
@@ -120,6 +129,8 @@
 {{- with $values.extraVolumes }}{{ $_ := set $spec "volumes" (concat $spec.volumes .) }}{{ end -}}
 {{- with $values.imagePullSecrets }}{{ $_ := set $spec "imagePullSecrets" . }}{{ end -}}
 {{- with $values.affinity }}{{ $_ := set $spec "affinity" . }}{{ end -}}
+{{- range $name, $value := $values.podSecurityContext }}{{ $_ := set $spec.securityContext $name $value }}{{ end -}}
+{{- include "loadswarm.userIds" (dict "values" $values "spec" $spec) -}}
 {{- $_ := set $spec "tolerations" $values.agents.tolerations -}}
 {{- with $values.agents.nodeSelector -}}
 {{- $_ := set $spec "nodeSelector" . -}}

@@ -4,6 +4,7 @@
 {{- $file := printf "overlays/dev/%s.yaml" $name }}
 {{- range $index, $_ := get ($.Files.Get "manifests.json" | fromJson) $file }}
 {{- $object := include "loadswarm.read" (dict "root" $ "file" $file "index" $index) | fromYaml }}
+{{- if eq $object.kind "Deployment" }}{{ include "loadswarm.userIds" (dict "values" $.Values "spec" $object.spec.template.spec) }}{{ end }}
 {{- if and (eq $name "target") (eq $object.kind "Deployment") }}
 {{- $target := index $object.spec.template.spec.containers 0 }}
 {{- $_ := set $target "image" (include "loadswarm.image" $) }}

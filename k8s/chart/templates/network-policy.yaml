@@ -4,6 +4,10 @@
 {{- with $values.egress }}{{ $_ := set $policy.spec "egress" (concat (initial $policy.spec.egress) .) }}{{ end }}
 {{- with $values.extraIngress }}{{ $_ := set $policy.spec "ingress" (concat $policy.spec.ingress .) }}{{ end }}
 {{ toYaml $policy }}
+{{- if not $values.egress }}
+---
+{{ include "loadswarm.read" (dict "root" . "file" "base/network-policy-ipv6.yaml") }}
+{{- end }}
 {{- if .Values.api.enabled }}
 {{- $api := include "loadswarm.read" (dict "root" . "file" "components/api/network-policy.yaml") | fromYaml }}
 {{- with $values.apiFrom }}{{ $_ := set (first $api.spec.ingress) "from" . }}{{ end }}

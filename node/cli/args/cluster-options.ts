@@ -1,5 +1,6 @@
 // Defines the commands that make objects in a Kubernetes cluster.
 
+import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
 import { KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
@@ -19,7 +20,7 @@ export const UP = {
     ["loadswarm up k8s://loadswarm --agents 50", "Change their number, and keep the other settings."],
   ],
   options: [
-    flag("image", "string", "IMAGE", "image of the agents, in a registry that the nodes can pull from"),
+    flag("image", "string", "IMAGE", "image of the agents (default: that of this version)"),
     flag("agents", "integer", "N", "run N agents as a Deployment (default: 3)", { min: 1 }),
     toggle("daemonset", "run one agent on each node that has the label loadswarm.io/pool=true"),
     flag("for", "string", "FILE", "run as many agents as plan-capacity computes for this test"),
@@ -27,13 +28,34 @@ export const UP = {
       "cpu",
       "string",
       "CORES",
-      "cores of each agent; of a fraction such as 0.25 or 250m only that is reserved (default: 2)",
+      "cores of each agent; of a fraction such as 0.25 or 250m only that is reserved (default: 2, or 250m on a laptop)",
     ),
-    flag("memory", "size", "SIZE", "memory of each agent (default: 1GiB)"),
+    flag("memory", "size", "SIZE", "memory of each agent (default: 1GiB, or 768MiB on a laptop)"),
     flag("allow-target", "list", "HOST,…", "hosts, addresses and CIDR blocks that may receive load (default: none)"),
     flag("remote-write-url", "string", "URL", "push metrics to this Prometheus remote write URL; '' turns that off"),
+    flag("remote-write-interval", "duration", "TIME", "time between pushes (default: 5s)", { min: MIN_INTERVAL_MS }),
+    flag(
+      "remote-write-histograms",
+      "string",
+      "KIND",
+      "native, or classic for receivers such as Azure's (default: native)",
+    ),
+    flag("metrics-detail", "string", "LEVEL", "full, lean or auto, as for agent (default: auto)"),
     { ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"), default: null },
     flag("pull-secret", "string", "NAME", "Secret in the namespace that logs in to the registry"),
+    flag("toleration", "list", "KEY[=VALUE]:EFFECT", "also run on nodes with this taint; may be repeated"),
+    flag(
+      "node-selector",
+      "list",
+      "KEY=VALUE",
+      "run only on nodes with this label, in place of loadswarm.io/pool=true; may be repeated",
+    ),
+    flag(
+      "history-claim",
+      "string",
+      "NAME",
+      "keep the history on this ReadWriteMany PersistentVolumeClaim of the namespace",
+    ),
     flag("zone", "string", "ZONE", "zone of all agents (default: that of each one's node, from Kubernetes 1.35 on)"),
     flag(
       "mesh",
@@ -48,6 +70,7 @@ export const UP = {
       ...flag("timeout", "duration", "TIME", "give up after this long without progress", { min: 1000 }),
       default: 300_000,
     },
+    toggle("force", "make a change although it would ruin an active run"),
     toggle("dry-run", "print the objects without their keys, and use no cluster"),
     CONTEXT,
   ],
@@ -56,7 +79,7 @@ export const UP = {
 export const DOWN = {
   summary: "remove what up has made in a Kubernetes namespace",
   positionals: [NAMESPACE],
-  options: [toggle("force", "remove the swarm although a run is active, or no agent responds"), CONTEXT],
+  options: [toggle("force", "stop active runs first, and remove the swarm even if no agent responds"), CONTEXT],
 } as const;
 
 /** The Job's own `publish` gets these options. */
@@ -76,6 +99,12 @@ export const JOB = {
     flag("image", "string", "IMAGE", "image of the Job (default: that of the agents, which kubectl looks up)"),
     flag("name", "string", "NAME", "name of the Job and its ConfigMap (default: that of the test)"),
     flag("schedule", "string", "CRON", "print a CronJob with this schedule, such as '0 3 * * *' or @daily"),
+    flag(
+      "time-zone",
+      "string",
+      "ZONE",
+      "time zone of the schedule, such as Europe/Berlin (default: the control plane's)",
+    ),
     flag("env-from", "repeated", "SECRET", "give the test the keys of this Secret as variables; may be repeated"),
     ...PUBLISHED_BY_JOB,
   ],

@@ -5,13 +5,26 @@ import { posix } from "node:path";
 import { OPERATOR_SECRET } from "../../client/kubernetes/operator-key.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { JobFiles } from "./job-files.ts";
-import { API_SERVICE, CHECKSUM, checksumOf, type Fields, JOB_LABELS, type KubeObject, manifest } from "./objects.ts";
+import {
+  API_SERVICE,
+  CHECKSUM,
+  checksumOf,
+  type Fields,
+  JOB_LABELS,
+  type KubeObject,
+  manifest,
+  withoutUserIds,
+} from "./objects.ts";
 
 export interface Job {
   readonly name: string;
   readonly namespace: string;
   readonly image: string;
+  /** These are the user and group ids of the agents' pods, or null for those of the manifests. */
+  readonly userIds: Fields | null;
   readonly schedule: string | null;
+  /** Without one, the schedule is in the time zone of the control plane. */
+  readonly timeZone: string | null;
   readonly secrets: readonly string[];
   /** These are the user's arguments for `publish`. */
   readonly args: readonly string[];
@@ -24,9 +37,11 @@ const OPERATOR = "/etc/loadswarm/operator";
 const ENV_PREFIX = "TEST_VARIABLE_";
 /** A process that was killed exits with this code. */
 const KILLED = 137;
+/** A run that cannot start within this time is skipped. Without a limit, it would send its load at any later hour. */
+const STARTING_DEADLINE_SECONDS = 120;
 
 export function jobObjects(job: Job): KubeObject[] {
-  const { name, namespace, schedule, files } = job;
+  const { name, namespace, schedule, timeZone, files } = job;
   const metadata = { name, namespace, labels: JOB_LABELS };
   const entries = [...files.contents].map(([path, content], i) => ({ path, content, key: keyOf(path, i) }));
   const valuesOf = (encoding: "utf8" | "base64") =>
@@ -61,7 +76,13 @@ export function jobObjects(job: Job): KubeObject[] {
     },
     template: { metadata: { labels: JOB_LABELS, annotations }, spec: podOf(job, entries) },
   };
-  const cronSpec = { schedule, concurrencyPolicy: "Forbid", jobTemplate: { metadata: { labels: JOB_LABELS }, spec } };
+  const cronSpec = {
+    schedule,
+    ...(timeZone !== null && { timeZone }),
+    concurrencyPolicy: "Forbid",
+    startingDeadlineSeconds: STARTING_DEADLINE_SECONDS,
+    jobTemplate: { metadata: { labels: JOB_LABELS }, spec },
+  };
   const workload = schedule === null ? { kind: "Job", metadata, spec } : { kind: "CronJob", metadata, spec: cronSpec };
   return [...(entries.length > 0 ? [configMap] : []), { apiVersion: "batch/v1", ...workload }];
 }
@@ -79,7 +100,10 @@ function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/^\s|[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }
 
-function podOf({ name, image, secrets, args, files }: Job, entries: readonly { path: string; key: string }[]): Fields {
+function podOf(
+  { name, image, userIds, secrets, args, files }: Job,
+  entries: readonly { path: string; key: string }[],
+): Fields {
   const agents = manifest("components/pod/pod.yaml")["spec"].template.spec;
   const { sysctls: _ofAgents, ...securityContext } = agents.securityContext;
   const workingDir = posix.join(TEST, files.cwd);
@@ -135,7 +159,7 @@ function podOf({ name, image, secrets, args, files }: Job, entries: readonly { p
     enableServiceLinks: false,
     // As process 1, the command would ignore a SIGTERM while it loads the test, and then start the run of a deleted Job.
     shareProcessNamespace: true,
-    securityContext,
+    securityContext: userIds === null ? securityContext : { ...withoutUserIds(securityContext), ...userIds },
     containers: [container],
     volumes: [
       { name: "operator", secret: { secretName: OPERATOR_SECRET, defaultMode: 0o440 } },

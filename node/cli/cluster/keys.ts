@@ -1,7 +1,7 @@
 // Makes the Secrets of a swarm that it still lacks. A key that exists is never replaced, because agents are using it.
 
 import { randomBytes } from "node:crypto";
-import { placeText } from "../../client/kubernetes/failures.ts";
+import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { OPERATOR_SECRET, operatorKeyIn } from "../../client/kubernetes/operator-key.ts";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -25,8 +25,8 @@ export interface SharedKeys {
   readonly operator: string;
 }
 
-/** Reads the keys of another cluster, and checks them against `existing`. @throws LoadswarmError USAGE */
-export async function sharedKeys(source: Kubectl, existing: readonly KubeObject[]): Promise<SharedKeys> {
+/** Reads the keys of another cluster, and checks them against those that exist `here`. @throws LoadswarmError USAGE */
+export async function sharedKeys(source: Kubectl, here: Place, existing: readonly KubeObject[]): Promise<SharedKeys> {
   const place = placeText(source.place);
   const read = async (name: string, field: string): Promise<string> => {
     const theirs = await source.get<KubeObject>("secret", name).catch((error: unknown) => {
@@ -35,11 +35,11 @@ export async function sharedKeys(source: Kubectl, existing: readonly KubeObject[
     });
     const key: string | undefined = theirs?.["data"]?.[field];
     if (!key) {
-      const hint = "Run `loadswarm up` there first, with the same namespace. Nothing was changed.";
+      const hint = `Nothing was changed. Start that site first: ${loadswarmText(source.place, "up")}`;
       throw new LoadswarmError("USAGE", `--keys-from finds no Secret ${name} with ${field} in ${place}`, hint);
     }
     if ((secretIn(existing, name)?.["data"]?.[field] ?? key) === key) return key;
-    const hint = "Agents are using that key, so remove them first with `loadswarm down`. Nothing was changed.";
+    const hint = `Nothing was changed. Agents are using that key, so remove them first: ${loadswarmText(here, "down")}`;
     throw new LoadswarmError("USAGE", `this swarm already has another ${field} than ${place}`, hint);
   };
   return { swarm: await read(SWARM_KEY, "swarm.key"), operator: await read(OPERATOR_SECRET, "operator.key") };

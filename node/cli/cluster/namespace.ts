@@ -1,6 +1,6 @@
 // Finds out what a namespace holds, and what the user may do in it.
 
-import { placeText } from "../../client/kubernetes/failures.ts";
+import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { isMadeByUp, type KubeObject, nameOf } from "./objects.ts";
@@ -39,6 +39,11 @@ export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null
   }
 }
 
+/** OpenShift gives each namespace a range of user ids, and refuses a pod that asks for another. */
+export async function assignsUserIds(kubectl: Kubectl): Promise<boolean> {
+  return /^security\.openshift\.io\//m.test(await kubectl.run(["api-versions"]));
+}
+
 /** Asks the API server about all rights at once. @throws LoadswarmError UNAUTHORIZED */
 export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): Promise<void> {
   const reviews = rights.map(([verb, name]) => {
@@ -69,7 +74,7 @@ export async function send(kubectl: Kubectl, args: readonly string[], items: rea
     return await kubectl.run(args, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   } catch (error) {
     if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
-    const hint = "Mend that and run the command again, or remove what was made with `loadswarm down`.";
+    const hint = `Mend that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`;
     throw new LoadswarmError("CONFIG_INVALID", `the cluster refuses an object: ${error.reason}`, hint, error);
   }
 }

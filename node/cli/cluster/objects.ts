@@ -21,6 +21,7 @@ export const CHECKSUM = "loadswarm.io/checksum";
 /** The pods of Jobs have these labels. Services select agents by the name `loadswarm`, so theirs differs. */
 export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
 export const API_SERVICE = "loadswarm-api";
+export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
 
 /** Kubernetes reads YAML 1.1, in which words such as `on` are not strings. */
 const YAML = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
@@ -45,6 +46,16 @@ export function nameOf({ kind, metadata }: KubeObject): string {
 
 export function isMadeByUp({ metadata }: KubeObject): boolean {
   return metadata.labels?.[MANAGED_BY] === "loadswarm";
+}
+
+/** Returns the condition of that type from an object's status. */
+export function conditionOf({ status }: KubeObject, type: string): Fields | undefined {
+  return status?.conditions?.find((condition: Fields) => condition["type"] === type);
+}
+
+/** Returns a pod's security context without the ids of its user and groups. */
+export function withoutUserIds(context: Fields): Fields {
+  return Object.fromEntries(Object.entries(context).filter(([name]) => !USER_IDS.includes(name)));
 }
 
 /** Names the first few objects in a message. */

@@ -1,58 +1,90 @@
 // Says in the user's terms why the pods of a swarm do not come up.
 
-import { type Fields, type KubeObject, PACKAGE } from "./objects.ts";
+import { shellWord } from "../../client/command-text.ts";
+import { kubectlText, type Place } from "../../client/kubernetes/failures.ts";
+import { nodeLabelsOf, type Workload } from "../../client/kubernetes/pods.ts";
+import { isOnLaptop, loadImageText } from "./laptop.ts";
+import { conditionOf, type Fields, type KubeObject, PACKAGE } from "./objects.ts";
+
+/** This is what one poll has found in the namespace. */
+export interface Observed {
+  readonly place: Place;
+  readonly workloads: readonly KubeObject[];
+  /** These are the pods that are not ending. */
+  readonly pods: readonly KubeObject[];
+  /** These are those of them that have the current template. */
+  readonly current: readonly KubeObject[];
+  readonly events: readonly KubeObject[];
+}
 
 export interface Problem {
   readonly text: string;
   readonly hint: string;
-  /** Waiting mends a problem that is not lasting, as when an autoscaler adds a node. */
-  readonly isLasting: boolean;
+  /** The wait ends once the problem has lasted this long. It is infinite if waiting may mend the problem. */
+  readonly limitMs: number;
   /** The last lines of this pod's log tell more. */
   readonly crashedPod?: string;
 }
 
+/** Even a problem that stays must last this long to end the wait, because a registry may fail once and a status may be stale. */
+const LASTING_MS = 10_000;
+/** An autoscaler looks for pods without a node every 10 s, and may wait for more of them before it responds. */
+const AUTOSCALER_MS = 40_000;
+/** The cluster autoscaler and Karpenter record these events for a pod when they add a node for it. */
+const ADDS_NODE = /^(TriggeredScaleUp|Nominated)$/;
 const PULL_FAILED = /^(ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull)$/;
 /** The scheduler's warnings are over once a pod has a node, and every agent fails a probe while it starts. */
 const OF_A_NODE = /^(?!\d+\/\d+ nodes|\w+ probe )/;
 
-/** `pods` are those of the current template, and `warnings` are the namespace's events of that type. */
-export function problemOf(
-  workloads: readonly KubeObject[],
-  pods: readonly KubeObject[],
-  warnings: readonly KubeObject[],
-): Problem | null {
+/** Returns the problem that matters most. One that at most `tolerated` pods have does not end the wait. */
+export function problemOf(observed: Observed, tolerated: number): Problem | null {
+  const ofPods = observed.current.flatMap((pod) => problemOfPod(pod, observed) ?? []);
+  const kinds = [...Map.groupBy(ofPods, ({ hint }) => hint).values()].sort((a, b) => b.length - a.length);
   const problems = [
-    ...workloads.map((workload) => ofWorkload(workload, warnings)),
-    ...pods.map((pod) => ofContainer(pod, warnings) ?? ofScheduling(pod)),
-  ].filter((problem) => problem !== null);
-  return problems.find(({ isLasting }) => isLasting) ?? problems[0] ?? null;
+    ...observed.workloads.flatMap((workload) => ofWorkload(workload, observed) ?? []),
+    ...kinds.map((all) => (all.length > tolerated ? all[0]! : { ...all[0]!, limitMs: Infinity })),
+  ];
+  return problems.find(({ limitMs }) => limitMs < Infinity) ?? problems[0] ?? null;
 }
 
-function lastWarning(object: KubeObject, warnings: readonly KubeObject[], message = /^/): string | undefined {
-  return warnings
-    .filter((event) => event["involvedObject"].uid === object.metadata["uid"] && message.test(event["message"]))
+export function problemOfPod(pod: KubeObject, observed: Observed): Problem | null {
+  return ofImage(pod, observed) ?? ofContainer(pod, observed) ?? ofScheduling(pod, observed);
+}
+
+/** Returns true while an autoscaler adds a node for one of the pods. */
+export function isScalingUp({ current, events }: Observed): boolean {
+  const waiting = new Set(current.filter(({ spec }) => !spec.nodeName).map(({ metadata }) => metadata["uid"]));
+  return events.some((event) => ADDS_NODE.test(event["reason"]) && waiting.has(event["involvedObject"].uid));
+}
+
+function lastWarning({ metadata }: KubeObject, { events }: Observed, message = /^/): string | undefined {
+  return events
+    .filter((event) => event["involvedObject"].uid === metadata["uid"])
+    .filter((event) => event["type"] === "Warning" && message.test(event["message"]))
     .sort((a, b) => String(a["lastTimestamp"]).localeCompare(String(b["lastTimestamp"])))
     .at(-1)?.["message"];
 }
 
-function conditionOf({ status }: KubeObject, type: string): Fields | undefined {
-  return status?.conditions?.find((condition: Fields) => condition["type"] === type);
+function agentOf({ status }: KubeObject): Fields {
+  return status?.containerStatuses?.find(({ name }: Fields) => name === "agent") ?? {};
 }
 
 /** A pod that the API server refuses never exists. A Deployment has a condition for that, and a DaemonSet an event. */
-function ofWorkload(workload: KubeObject, warnings: readonly KubeObject[]): Problem | null {
+function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
   const { desiredNumberScheduled: desired, currentNumberScheduled: current } = workload["status"] ?? {};
   if (desired === 0) {
-    const hint = "Label the nodes for the agents: kubectl label node NODE… loadswarm.io/pool=true";
+    const labels = nodeLabelsOf(workload as unknown as Workload).join(" ");
+    const label = kubectlText(observed.place, `label node NODE… ${labels}`);
     return {
-      text: "no node has the label loadswarm.io/pool=true, or all that have it are tainted",
-      hint,
-      isLasting: true,
+      text: `no node has the label ${labels}, or all that have it are tainted`,
+      hint: `Choose other nodes with --node-selector and --toleration, or label some: ${label}`,
+      limitMs: LASTING_MS,
     };
   }
   const refusal: string | undefined =
-    current < desired ? lastWarning(workload, warnings) : conditionOf(workload, "ReplicaFailure")?.["message"];
-  if (refusal === undefined) return null;
+    current < desired ? lastWarning(workload, observed) : conditionOf(workload, "ReplicaFailure")?.["message"];
+  // A DaemonSet also warns when it replaces a pod that has failed.
+  if (refusal === undefined || refusal.startsWith("Found failed daemon pod")) return null;
   const reason = refusal.replace(/^.*? is forbidden: /, "");
   const [who, hint] = /exceeded quota|failed quota/.test(reason)
     ? ["a quota", "Ask for less with --agents, --cpu or --memory, or have the quota raised."]
@@ -63,44 +95,74 @@ function ofWorkload(workload: KubeObject, warnings: readonly KubeObject[]): Prob
         ]
       : [
           "the cluster",
-          "Ask the cluster's administrator. The chart can set what a policy demands: see docs/kubernetes.md.",
+          "Ask the cluster's administrator. The chart can set what a policy demands, such as podSecurityContext and podLabels.",
         ];
-  return { text: `${who} refuses the pods: ${reason}`, hint, isLasting: true };
+  return { text: `${who} refuses the pods: ${reason}`, hint, limitMs: LASTING_MS };
 }
 
-function ofContainer(pod: KubeObject, warnings: readonly KubeObject[]): Problem | null {
-  const { state, lastState, ready, image } =
-    pod["status"]?.containerStatuses?.find(({ name }: Fields) => name === "agent") ?? {};
-  if (PULL_FAILED.test(state?.waiting?.reason)) {
-    const reason = lastWarning(pod, warnings, /^Failed to pull/) ?? state.waiting.message;
-    const hint =
-      `Build and push it: docker buildx build -t REGISTRY/IMAGE --push ${PACKAGE}\n` +
-      "Give its name with --image, and a login for the registry with --pull-secret.";
-    return { text: `the image ${image} cannot be pulled: ${reason}`, hint, isLasting: true };
+/** The kubelet reports a failed pull in an event first, and in the pod's status some seconds later. */
+function pullFailureOf(pod: KubeObject, observed: Observed): string | null {
+  const { waiting } = agentOf(pod)["state"] ?? {};
+  const isInStatus = PULL_FAILED.test(waiting?.reason);
+  if (!isInStatus && waiting?.reason !== "ContainerCreating") return null;
+  return lastWarning(pod, observed, /^Failed to pull/) ?? (isInStatus ? (waiting.message ?? waiting.reason) : null);
+}
+
+function ofImage(pod: KubeObject, observed: Observed): Problem | null {
+  const reason = pullFailureOf(pod, observed);
+  if (reason === null) return null;
+  const { current, place } = observed;
+  const { image } = pod["spec"].containers.find(({ name }: Fields) => name === "agent");
+  const text = `the image ${image} cannot be pulled: ${reason}`;
+  if (current.some((other) => agentOf(other)["imageID"])) {
+    const hint = "Other nodes have pulled it, so the registry may limit the rate. The kubelet tries again.";
+    return { text, hint, limitMs: Infinity };
   }
+  // A registry that limits the rate fails some pods while the others are still pulling.
+  const waiting = current.filter((other) => agentOf(other)["state"]?.waiting);
+  const failing = waiting.filter((other) => PULL_FAILED.test(agentOf(other)["state"].waiting.reason));
+  return { text, hint: buildHint(place, image), limitMs: failing.length > waiting.length / 2 ? LASTING_MS : Infinity };
+}
+
+function buildHint(place: Place, image: string): string {
+  const source = `${/-locust[:@]/.test(image) ? "--target locust " : ""}${shellWord(PACKAGE)}`;
+  if (isOnLaptop(place)) {
+    const commands = [`docker build -t ${image} ${source}`, loadImageText(place, image) ?? []].flat();
+    return `Build it for this cluster, which needs no registry: ${commands.join(" && ")}`;
+  }
+  return (
+    `Build and push it: docker buildx build -t REGISTRY/IMAGE --push ${source}\n` +
+    "Give its name with --image, and a login for the registry with --pull-secret."
+  );
+}
+
+function ofContainer(pod: KubeObject, observed: Observed): Problem | null {
+  const { state, lastState, ready } = agentOf(pod);
   const ended = ready ? undefined : (state?.terminated ?? (state?.waiting && lastState?.terminated));
   if (ended?.reason === "OOMKilled")
-    return { text: "the agents run out of memory", hint: "Give them more with --memory.", isLasting: true };
+    return { text: "the agents run out of memory", hint: "Give them more with --memory.", limitMs: LASTING_MS };
   if (ended) {
     const hint =
       "Check that --image is loadswarm's, for the nodes' architecture, and with --locust the one that has Python.";
     const text = `the agents exit with code ${ended.exitCode}${ended.message ? `: ${ended.message}` : ""}`;
-    return { text, hint, isLasting: true, crashedPod: pod.metadata.name };
+    return { text, hint, limitMs: LASTING_MS, crashedPod: pod.metadata.name };
   }
   // Volumes and networks often fail once while a node is busy.
-  const reason = state?.waiting ? (state.waiting.message ?? lastWarning(pod, warnings, OF_A_NODE)) : undefined;
+  const reason = state?.waiting ? (state.waiting.message ?? lastWarning(pod, observed, OF_A_NODE)) : undefined;
   if (reason === undefined) return null;
-  return { text: `a node cannot start a pod: ${reason}`, hint: "Ask the cluster's administrator.", isLasting: false };
+  return { text: `a node cannot start a pod: ${reason}`, hint: "Ask the cluster's administrator.", limitMs: Infinity };
 }
 
-function ofScheduling(pod: KubeObject): Problem | null {
+function ofScheduling(pod: KubeObject, observed: Observed): Problem | null {
   const { reason, message = "" } = conditionOf(pod, "PodScheduled") ?? {};
   if (reason !== "Unschedulable") return null;
   const { cpu, memory } = pod["spec"].containers[0].resources.requests;
+  const text = `no node has room for another agent with ${cpu} CPU and ${memory} of memory: ${message.replace(/\.? (no new claims|preemption:).*/s, "")}`;
+  if (isScalingUp(observed)) return { text, hint: "An autoscaler is adding nodes.", limitMs: Infinity };
   const hasHostPort = pod["spec"].containers[0].ports?.some(({ hostPort }: Fields) => hostPort);
   return {
-    text: `no node has room for another agent with ${cpu} CPU and ${memory} of memory: ${message.replace(/\.? (no new claims|preemption:).*/s, "")}`,
-    hint: `Ask for less with --agents, --cpu or --memory, or add nodes.${hasHostPort ? " With --mesh node, a node holds one agent." : ""}`,
-    isLasting: false,
+    text,
+    hint: `Ask for less with --agents, --cpu or --memory, choose nodes with --toleration and --node-selector, or add nodes.${hasHostPort ? " With --mesh node, a node holds one agent." : ""}`,
+    limitMs: AUTOSCALER_MS,
   };
 }

@@ -3,21 +3,38 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchMembers } from "../../client/client.ts";
 import { FailoverClient } from "../../client/failover.ts";
-import { kubectlText } from "../../client/kubernetes/failures.ts";
+import { kubectlText, loadswarmText } from "../../client/kubernetes/failures.ts";
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { podDirectory } from "../../client/kubernetes/pod-directory.ts";
 import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { missingAgents } from "./missing-agents.ts";
 import { list } from "./namespace.ts";
 import { CHECKSUM, type KubeObject, MANAGED_BY } from "./objects.ts";
-import { type Problem, problemOf } from "./pod-problems.ts";
+import { isScalingUp, type Observed, type Problem, problemOf } from "./pod-problems.ts";
 import type { Site } from "./sites.ts";
 
-/** Each poll starts a kubectl and lists every pod. */
-export const POLL_MS = 1500;
-/** A problem must last this long to end the wait, because a registry may fail once and a status may be stale. */
-const PATIENCE_MS = 10_000;
+/** One agent in this many may be missing. With more, Kubernetes would not finish a rolling update either. */
+const MISSING_ONE_IN = 10;
+/**
+ * The last few agents are given up after this long without progress. It covers the kubelet's first retry of a pull and
+ * the readiness probe of a pod that has started. The agents still join when their pods come up.
+ */
+const STRAGGLER_MS = 30_000;
+/** Every pod has these events, which explain nothing. */
+const EVENT_FILTER = [
+  "Scheduled",
+  "Pulling",
+  "Pulled",
+  "Created",
+  "Started",
+  "Killing",
+  "SuccessfulCreate",
+  "SuccessfulDelete",
+]
+  .map((reason) => `reason!=${reason}`)
+  .join(",");
 
 export interface Waiting {
   readonly kubectl: Kubectl;
@@ -26,9 +43,11 @@ export interface Waiting {
   /** The wait ends after this long without progress. */
   readonly timeoutMs: number;
   readonly say: (text: string) => void;
+  readonly signal: AbortSignal;
 }
 
 export interface Formed {
+  /** These pods have joined the swarm. */
   readonly pods: readonly KubeObject[];
   /** This counts the members at other sites. */
   readonly others: number;
@@ -37,35 +56,56 @@ export interface Formed {
 interface State {
   readonly progress: string;
   readonly problem: Problem | null;
-  /** This is set when the swarm is complete. */
+  /** This is set when the swarm lacks at most a few agents. */
   readonly formed?: Formed;
+  /** The swarm is accepted after this long without progress. */
+  readonly acceptAfterMs?: number;
+  readonly observed?: Observed;
+}
+
+/** Each poll starts a kubectl and lists every pod, so a large swarm is polled less often. */
+export function pollIntervalMs(pods: number): number {
+  return Math.min(5000, Math.max(1500, 15 * pods));
 }
 
 /** The client uses the swarm's own token, because one in the user's environment belongs to another swarm. */
 export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
-  return new FailoverClient(() => podDirectory(`k8s://${place.namespace}`, place.context, null, io));
+  const to = `k8s://${place.namespace}`;
+  const { context } = place;
+  return new FailoverClient(() => podDirectory(to, context, null, io), { address: { to, context } });
 }
 
-/** @throws LoadswarmError UNREACHABLE */
-export async function untilOneSwarm(waiting: Waiting): Promise<Formed> {
-  const { kubectl, timeoutMs, say } = waiting;
+/** `missing` has a line for each reason why nodes have no agent. @throws LoadswarmError UNREACHABLE */
+export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readonly missing: readonly string[] }> {
+  const { kubectl, timeoutMs, say, signal } = waiting;
   /** This has when each state of progress and each kind of problem was first seen. Pods that fail in turn add nothing. */
   const seenAtMs = new Map<string, number>();
   let progress = "";
-  for (; ; await sleep(POLL_MS)) {
-    const { problem, ...state } = await stateOf(waiting).catch((error: unknown): State => {
+  for (;;) {
+    const state = await stateOf(waiting).catch((error: unknown): State => {
       if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
-      return { progress, problem: { text: error.message, hint: error.hint, isLasting: false } };
+      return { progress, problem: { text: error.message, hint: error.hint, limitMs: Infinity } };
     });
-    if (state.formed !== undefined) return state.formed;
-    if (state.progress !== progress) say((progress = state.progress));
-    if (problem?.isLasting === false && !seenAtMs.has(problem.hint)) say(`waiting: ${problem.text}\n  ${problem.hint}`);
+    const { problem, formed, acceptAfterMs = Infinity, observed } = state;
     const nowMs = performance.now();
-    for (const each of [progress, problem?.hint ?? progress]) seenAtMs.getOrInsert(each, nowMs);
+    const isNew = problem !== null && !seenAtMs.has(problem.hint);
+    for (const each of [state.progress, problem?.hint ?? state.progress]) seenAtMs.getOrInsert(each, nowMs);
     const stalledMs = nowMs - Math.max(...seenAtMs.values());
-    if (stalledMs > Math.min(timeoutMs, problem?.isLasting ? PATIENCE_MS : Infinity))
-      throw await failureOf(kubectl, progress, problem);
+    if (formed !== undefined && stalledMs >= Math.min(timeoutMs, acceptAfterMs)) {
+      const missing = await missingAgents(kubectl, observed!, formed.pods);
+      // A pod that a quota refuses has neither a name nor a node.
+      return { ...formed, missing: missing.length === 0 && problem !== null ? [problem.text] : missing };
+    }
+    if (observed !== undefined && state.progress !== progress) say((progress = state.progress));
+    if (isNew) say(`waiting: ${problem.text}\n  ${problem.hint.replaceAll("\n", "\n  ")}`);
+    const limitMs = formed === undefined ? (problem?.limitMs ?? Infinity) : Infinity;
+    if (stalledMs > Math.min(timeoutMs, limitMs)) throw await failureOf(kubectl, state);
+    await sleep(pollIntervalMs(observed?.pods.length ?? 0), undefined, { signal });
   }
+}
+
+function isReady(pod: KubeObject): boolean {
+  return agentPodOf(pod as unknown as PodObject).whyNotReady === null;
 }
 
 async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
@@ -81,53 +121,76 @@ async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
       kind === "Pod" && !metadata["deletionTimestamp"] && !/Failed|Succeeded/.test(status?.phase),
   );
   const current = pods.filter(({ metadata }) => checksums.includes(metadata.annotations?.[CHECKSUM]));
-  const ready = current.filter((pod) => agentPodOf(pod as unknown as PodObject).whyNotReady === null);
-  const wanted = workloads.reduce(
-    (sum, { spec, status }) => sum + (spec.replicas ?? status?.desiredNumberScheduled ?? 0),
-    0,
-  );
-  const isObserved = workloads.every(({ metadata, status }) => status?.observedGeneration === metadata["generation"]);
-  const progress = `${ready.length} of ${wanted} pods are ready`;
-  if (!isObserved) return { progress, problem: null };
-  if (ready.length !== wanted || pods.length !== wanted || wanted === 0) {
-    const warnings = await list(kubectl, ["events"], "--field-selector=type=Warning").catch(() => []);
-    return { progress, problem: problemOf(workloads, current, warnings) };
-  }
-  return membershipOf(client, site, ready, all);
+  const ready = current.filter(isReady);
+  const replicas = workloads.reduce((sum, { spec }) => sum + (spec.replicas ?? 0), 0);
+  // A DaemonSet does not count a node that is down or was tainted later, although the node keeps its pod.
+  const wanted = workloads.reduce((sum, { status }) => sum + (status?.desiredNumberScheduled ?? 0), replicas);
+  const lacking = Math.max(0, wanted - ready.length);
+  const tolerated = Math.floor(wanted / MISSING_ONE_IN);
+  const progress = `${wanted - lacking} of ${wanted} pods are ready`;
+  if (workloads.some(({ metadata, status }) => status?.observedGeneration !== metadata["generation"]))
+    return { progress, problem: null };
+
+  const isShort = lacking > 0 || wanted === 0;
+  const events = isShort ? await list(kubectl, ["events"], `--field-selector=${EVENT_FILTER}`).catch(() => []) : [];
+  const observed = { place: kubectl.place, workloads, pods, current, events };
+  const problem = isShort ? problemOf(observed, toleratedOf(observed, ready, tolerated)) : null;
+  const isReplacing = pods.filter(isReady).length > ready.length;
+  const isShrinking = pods.filter(({ metadata }) => metadata.labels?.["pod-template-hash"]).length > replicas;
+  if (ready.length === 0 || lacking > tolerated || isReplacing || isShrinking) return { progress, problem, observed };
+
+  const state = await membershipOf(client, site, ready, all, tolerated - lacking);
+  if (lacking === 0 || state.formed === undefined) return { ...state, observed };
+  return { ...state, problem, acceptAfterMs: isScalingUp(observed) ? Infinity : STRAGGLER_MS, observed };
 }
 
-/** `all` includes the pods that are ending, which must not pass for agents of another site. */
+/** A rolling update begins with only a tenth of the pods, so a problem of all new pods must not pass for a few. */
+function toleratedOf({ current }: Observed, ready: readonly KubeObject[], tolerated: number): number {
+  return ready.length === 0 ? Math.min(tolerated, Math.floor(current.length / 2)) : tolerated;
+}
+
+/**
+ * Asks the swarm which of the ready `pods` are its members, of which `tolerated` may be missing. `all` includes the pods
+ * that are ending, which must not pass for agents of another site.
+ */
 export async function membershipOf(
   client: FailoverClient,
   site: Site,
   pods: readonly KubeObject[],
   all: readonly KubeObject[],
+  tolerated: number,
 ): Promise<State> {
   const { members, quorum } = await fetchMembers((request) => client.call(request));
   const alive = new Set(members.filter(({ state }) => state === "alive").map(({ name }) => name));
-  const joined = pods.filter(({ metadata }) => alive.has(metadata.name)).length;
-  const isComplete =
-    joined === pods.length && (site.mesh !== "closed" || members.length === joined) && quorum !== false;
-  const progress = `${joined} of ${pods.length} agents have joined the swarm`;
-  if (!isComplete) return { progress, problem: null };
-  const others = alive.difference(new Set(all.map(({ metadata }) => metadata.name))).size;
-  if (others > 0 || site.join.length === 0) return { progress, problem: null, formed: { pods, others } };
-  const hint = "The other site needs the same keys and --mesh pod or node, and its firewall must admit this cluster.";
-  return {
-    progress,
-    problem: { text: `the agents have met no others at ${site.join.join(", ")}`, hint, isLasting: false },
-  };
+  const joined = pods.filter(({ metadata }) => alive.has(metadata.name));
+  const progress = `${joined.length} of ${pods.length} agents have joined the swarm`;
+  if (pods.length - joined.length > tolerated || quorum === false) return { progress, problem: null };
+  const others = site.mesh === "closed" ? 0 : alive.difference(new Set(all.map(({ metadata }) => metadata.name))).size;
+  if (others === 0 && site.join.length > 0) {
+    const hint = "The other site needs the same keys and --mesh pod or node, and its firewall must admit this cluster.";
+    const text = `the agents have met no others at ${site.join.join(", ")}`;
+    return { progress, problem: { text, hint, limitMs: Infinity } };
+  }
+  // Further members of a closed swarm are still leaving, or run on a node whose kubelet is down.
+  const isComplete = joined.length === pods.length && (site.mesh !== "closed" || members.length === joined.length);
+  return { progress, problem: null, formed: { pods: joined, others }, acceptAfterMs: isComplete ? 0 : STRAGGLER_MS };
 }
 
-async function failureOf(kubectl: Kubectl, progress: string, problem: Problem | null): Promise<LoadswarmError> {
-  const address = `k8s://${kubectl.place.namespace}`;
-  const next = `Then run \`loadswarm up ${address}\` again, or remove the swarm with \`loadswarm down ${address}\`.`;
+async function failureOf(kubectl: Kubectl, { progress, problem, observed }: State): Promise<LoadswarmError> {
+  const { place } = kubectl;
+  const next = `Then run \`${loadswarmText(place, "up")}\` again, or remove the swarm with \`${loadswarmText(place, "down")}\`.`;
+  const ready = observed?.current.filter(isReady) ?? [];
+  const missing = observed === undefined ? [] : await missingAgents(kubectl, observed, ready);
   if (problem === null) {
-    const logs = kubectlText(kubectl.place, "logs -l loadswarm.io/agent");
+    const logs = kubectlText(place, "logs -l loadswarm.io/agent");
     const hint = `Agents must find each other through DNS under cluster.local, and reach port 7400. See what they say: ${logs}`;
-    return new LoadswarmError("UNREACHABLE", `only ${progress}`, `${hint}\n${next}`);
+    const isShort = observed === undefined || ready.length < observed.pods.length || ready.length === 0;
+    const look = isShort ? `See what stops the pods: ${kubectlText(place, "get pods -o wide")}` : hint;
+    return new LoadswarmError("UNREACHABLE", `only ${progress}`, [...missing, look, next].join("\n"));
   }
   const readLog = (pod: string) => kubectl.run(["logs", pod, "--container=agent", "--tail=5"]).catch(() => "");
   const log = problem.crashedPod === undefined ? "" : await readLog(problem.crashedPod);
-  return new LoadswarmError("UNREACHABLE", problem.text, `${log}${problem.hint}\n${next}`);
+  // If no pod is ready, the nodes' own reasons would only repeat the problem.
+  const nodes = ready.length > 0 || observed?.pods.length === 0 ? missing : [];
+  return new LoadswarmError("UNREACHABLE", problem.text, [...nodes, `${log}${problem.hint}`, next].join("\n"));
 }

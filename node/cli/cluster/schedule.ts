@@ -1,4 +1,4 @@
-// Checks the schedule of a CronJob, in the syntax that Kubernetes takes.
+// Checks the schedule and the time zone of a CronJob, in the syntax that Kubernetes takes.
 
 import { LoadswarmError } from "../../common/errors.ts";
 
@@ -17,6 +17,24 @@ export function checkSchedule(schedule: string): void {
   if (problem === null) return;
   const hint = "Give minute, hour, day, month and weekday in quotes, as in '30 3 * * 1-5', or a word such as @daily.";
   throw new LoadswarmError("USAGE", `--schedule ${JSON.stringify(schedule)} ${problem}`, hint);
+}
+
+/** @throws LoadswarmError USAGE */
+export function checkTimeZone(zone: string): void {
+  const known = knownZone(zone);
+  // Node also takes offsets, abbreviations and any case of letters, and Kubernetes does not.
+  const isMisspelt = known !== zone && known?.toLowerCase() === zone.toLowerCase();
+  if (known !== null && !isMisspelt && /^(UTC|[A-Z]\w+(\/[A-Z][\w+-]*){1,2})$/.test(zone)) return;
+  const hint = isMisspelt ? `Write it as ${known}.` : "Give a name of the tz database, such as Europe/Berlin or UTC.";
+  throw new LoadswarmError("USAGE", `--time-zone ${JSON.stringify(zone)} is not a time zone`, hint);
+}
+
+function knownZone(timeZone: string): string | null {
+  try {
+    return new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    return null;
+  }
 }
 
 function problemIn(texts: readonly string[]): string | null {

@@ -1,23 +1,27 @@
 // Works out the settings of a swarm from the flags of `up` and from those that it was given before.
 
 import { checkAllowEntry } from "../../agent/config/config.ts";
-import { checkPushUrl } from "../../agent/config/push-target.ts";
+import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
+import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { capacityFor } from "../capacity/capacity.ts";
+import { type PushingSwarm, type PushSettings, pushesSentence } from "../capacity/pushes.ts";
 import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 import { checkImage, checkObjectName } from "./names.ts";
+import { manifest } from "./objects.ts";
+import { givenPlacement, type Placement } from "./placement.ts";
 import { givenSite, type Site } from "./sites.ts";
 
 /** The cluster keeps these as JSON, so a field may only be added. */
-export interface Settings extends Site {
-  /** Null means this version's image, which must already be on the nodes. */
+export interface Settings extends Site, Placement, PushSettings {
+  /** Null means this version's image, from the repository that the chart names. */
   readonly image: string | null;
   readonly isDaemonSet: boolean;
   /** This is the size of the Deployment, which stands beside the DaemonSet if there is one. */
@@ -28,6 +32,10 @@ export interface Settings extends Site {
   readonly remoteWriteUrl: string;
   readonly hasLocust: boolean;
   readonly pullSecret: string;
+  /** If this is empty, each pod keeps the history in a volume of its own. */
+  readonly historyClaim: string;
+  /** The pods then name no user, and the cluster chooses one. */
+  readonly assignsUserIds: boolean;
 }
 
 export const DEFAULTS: Settings = {
@@ -40,6 +48,10 @@ export const DEFAULTS: Settings = {
   remoteWriteUrl: "",
   hasLocust: false,
   pullSecret: "",
+  historyClaim: "",
+  assignsUserIds: false,
+  tolerations: [],
+  nodeSelector: [],
   zone: "",
   join: [],
   mesh: "closed",
@@ -75,6 +87,8 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     checkPushUrl(remoteWriteUrl, "--remote-write-url", { example: "http://prometheus:9090/api/v1/write", login });
   }
   if (pullSecret) checkObjectName("--pull-secret", pullSecret);
+  const historyClaim = values["history-claim"];
+  if (historyClaim) checkObjectName("--history-claim", historyClaim);
   return {
     ...(image !== null && { image: checkImage(image) }),
     ...(agents !== null && { replicas: agents }),
@@ -85,8 +99,27 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ...(remoteWriteUrl !== null && { remoteWriteUrl }),
     ...(locust !== null && { hasLocust: locust }),
     ...(pullSecret !== null && { pullSecret }),
+    ...(historyClaim !== null && { historyClaim }),
+    ...givenPushes(values),
+    ...givenPlacement(values),
     ...givenSite(values),
   };
+}
+
+function givenPushes(values: Invocation<"up">["values"]): PushSettings {
+  const { "remote-write-interval": intervalMs, "remote-write-histograms": kind, "metrics-detail": detail } = values;
+  if (intervalMs !== null) checkPushInterval(intervalMs, "--remote-write-interval");
+  return {
+    ...(intervalMs !== null && { intervalMs }),
+    ...(kind !== null && { histograms: checkHistograms(kind) }),
+    ...(detail !== null && { detail: checkDetail(detail) }),
+  };
+}
+
+/** Says how much the agents push, because receivers have quotas. There is no line if they push nothing. */
+export function pushLines(settings: Settings, agents: number, test?: PushingSwarm["test"]): string[] {
+  const workers = Math.ceil(settings.millicores / 1000);
+  return settings.remoteWriteUrl === "" ? [] : [pushesSentence({ ...settings, agents, workers, test })];
 }
 
 function millicoresOf(text: string): number {
@@ -97,8 +130,9 @@ function millicoresOf(text: string): number {
   throw new LoadswarmError("USAGE", message, "Write it as 2, 0.25 or 250m.");
 }
 
+/** A release writes the repositories to which it has pushed its images into the chart's values. */
 export function imageOf({ image, hasLocust }: Settings): string {
-  return image ?? `loadswarm${hasLocust ? "-locust" : ""}:${ownVersion()}`;
+  return image ?? `${manifest("chart/values.yaml")[hasLocust ? "locust" : "image"].repository}:${ownVersion()}`;
 }
 
 /** Returns the size that `plan-capacity` computes for a test with its defaults. @throws LoadswarmError */
@@ -119,7 +153,8 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
     ports: usual("ports"),
     conntrack: usual("conntrack"),
   };
-  const { agents, fits, perAgent } = capacityFor(workloadOf(plan, cost, usual("latency")), machines);
+  const workload = workloadOf(plan, cost, usual("latency"));
+  const { agents, fits, perAgent } = capacityFor(workload, machines);
   const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
     const hint = `See which limit it reaches: ${estimate}`;
@@ -127,7 +162,8 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   }
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
   const remedy = `up does not take these flags; add them to "${estimate}", and give its result with --agents and --memory`;
-  for (const note of [...assumptionsOf(plan, cost), remedy]) io.stderr.write(`  note: ${printable(note)}\n`);
+  for (const note of [...assumptionsOf(plan, cost), remedy, ...pushLines(settings, agents, workload)])
+    io.stderr.write(`  note: ${printable(note)}\n`);
   const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
   return { replicas: agents, memoryMiB, ...(plan.program === "python" && { hasLocust: true }) };
 }

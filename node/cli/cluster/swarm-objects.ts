@@ -9,7 +9,9 @@ import {
   type KubeObject,
   MANAGED_BY,
   manifest,
+  withoutUserIds,
 } from "./objects.ts";
+import { placed } from "./placement.ts";
 import { imageOf, type Settings } from "./settings.ts";
 import { atSite, meshPolicies } from "./sites.ts";
 
@@ -37,6 +39,7 @@ export function swarmObjects(namespace: string, settings: Settings, operator: st
     // The pods of Jobs get the pull secret from this account.
     { ...manifest("base/service-account.yaml"), ...pullSecretsOf(settings) },
     config,
+    manifest("base/network-policy-ipv6.yaml"),
     manifest("base/network-policy.yaml"),
     apiPolicy,
     ...meshPolicies(settings),
@@ -51,7 +54,7 @@ function pullSecretsOf({ pullSecret }: Settings): Fields {
 }
 
 function configOf(settings: Settings, operator: string): KubeObject {
-  const { allowTargets, remoteWriteUrl, hasLocust, zone, join } = settings;
+  const { allowTargets, remoteWriteUrl, intervalMs, histograms, detail, hasLocust, zone, join } = settings;
   const config = manifest("base/config.yaml");
   config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
   Object.assign(config["data"], {
@@ -63,6 +66,9 @@ function configOf(settings: Settings, operator: string): KubeObject {
     // With this, `kubectl exec POD -- loadswarm status` needs no flag.
     LOADSWARM_TOKEN_FILE: TOKEN_FILE,
     ...(remoteWriteUrl !== "" && { LOADSWARM_REMOTE_WRITE_URL: remoteWriteUrl }),
+    ...(intervalMs !== undefined && { LOADSWARM_REMOTE_WRITE_INTERVAL: `${intervalMs}ms` }),
+    ...(histograms !== undefined && { LOADSWARM_REMOTE_WRITE_HISTOGRAMS: histograms }),
+    ...(detail !== undefined && { LOADSWARM_METRICS_DETAIL: detail }),
     ...(hasLocust && { LOADSWARM_PYTHON: "/opt/locust/bin/python" }),
     ...(zone !== "" && { LOADSWARM_ZONE: zone }),
     ...(join.length > 0 && { LOADSWARM_JOIN: join.join(",") }),
@@ -84,7 +90,12 @@ function withAgents(workload: KubeObject, settings: Settings, config: KubeObject
     requests: { cpu: millicores % 1000 === 0 ? String(cores) : `${millicores}m`, memory },
     limits: { cpu: String(cores), memory },
   };
-  Object.assign(pod, pullSecretsOf(settings));
+  Object.assign(pod, pullSecretsOf(settings), placed(pod, settings));
+  if (settings.assignsUserIds) pod.securityContext = withoutUserIds(pod.securityContext);
+  if (settings.historyClaim !== "") {
+    const state = { name: "state", persistentVolumeClaim: { claimName: settings.historyClaim } };
+    pod.volumes = pod.volumes.map((volume: Fields) => (volume["name"] === state.name ? state : volume));
+  }
   pod.containers[0] = { ...atSite(pod.containers[0], settings), image: imageOf(settings), resources };
   metadata.labels[MANAGED_BY] = "loadswarm";
   metadata.annotations[CHECKSUM] = checksumOf([config["data"], pod]);

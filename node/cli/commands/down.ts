@@ -1,20 +1,25 @@
 // `loadswarm down` removes what `up` has made in a Kubernetes namespace, and nothing else.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchRuns } from "../../client/client.ts";
-import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { kubectlText, loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
-import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
+import { activeRuns, stopRuns } from "../cluster/active-runs.ts";
+import { untilInterrupted } from "../cluster/interruption.ts";
 import { namespaceOf } from "../cluster/names.ts";
 import { checkRights, list, objectsOfOthers, readNamespace, RESOURCES, type Right } from "../cluster/namespace.ts";
+import { isDown, readNodes } from "../cluster/nodes.ts";
 import { isMadeByUp, type KubeObject, MANAGED_BY, nameOf, someOf } from "../cluster/objects.ts";
-import { POLL_MS, swarmClient } from "../cluster/rollout.ts";
+import { pollIntervalMs, swarmClient } from "../cluster/rollout.ts";
 import type { Invocation } from "../invocation.ts";
+import { warn } from "../warnings.ts";
 
 /** A pod has 30 s to end. One that stays much longer is on a node that does not respond. */
+const POD_END_MS = 45_000;
+/** The command gives up when no object has gone for this long. */
 const GONE_WITHIN_MS = 120_000;
 const OWN = `--selector=${MANAGED_BY}=loadswarm`;
 const WORKLOADS = RESOURCES.filter((resource) => resource.endsWith(".apps"));
@@ -39,35 +44,64 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
       "Remove them as they were installed, with `helm uninstall` or `kubectl delete -k`. Nothing was changed.";
     throw new LoadswarmError("USAGE", `the agents in ${place} were not made by up`, hint);
   }
-  if (!values.force) await checkIdle(kubectl, own, io);
+  const client = swarmClient(kubectl, io);
+  const [active] = values.force ? [] : await activeRuns(client, own);
+  if (active !== undefined) {
+    const hint = `Wait for its end, stop it with \`${loadswarmText(kubectl.place, "stop --all")}\`, or give --force.`;
+    throw new LoadswarmError("USAGE", `run ${active.run} is ${active.state} in ${place}`, hint);
+  }
 
-  io.stderr.write(`${printable(`removing the swarm from ${place}`)}\n`);
-  const remove = (...args: string[]) => kubectl.run(["delete", ...args, "--wait=false", "--ignore-not-found"]);
-  // The agents go first, so that none of them is ever without its network policy.
-  await remove(WORKLOADS.join(","), OWN);
-  await untilGone(kubectl, () => list(kubectl, ["pods"], OWN));
-  await remove(RESOURCES.join(","), OWN);
-  const why = isMadeByUp(namespace) ? await whyInUse(kubectl) : "up did not make it";
-  if (why !== null) return finish(`the swarm is removed, and ${place} stays, because ${why}`);
-  await remove(nameOf(namespace));
-  await untilGone(kubectl, async () => [(await readNamespace(kubectl)) ?? []].flat().filter(isMadeByUp));
-  return finish(`the swarm and ${place} are removed`);
+  const left = [`parts of the swarm may be left in ${place}`, `Remove them: ${loadswarmText(kubectl.place, "down")}`];
+  return untilInterrupted(io, left, async (signal) => {
+    if (values.force) await stopActiveRuns(client, own, io, signal);
+    io.stderr.write(`${printable(`removing the swarm from ${place}`)}\n`);
+    // The agents go first, so that none of them is ever without its network policy.
+    await remove(kubectl, WORKLOADS.join(","), OWN);
+    await untilPodsAreGone(kubectl, io, signal);
+    await remove(kubectl, RESOURCES.join(","), OWN);
+    const why = isMadeByUp(namespace) ? await whyInUse(kubectl) : "up did not make it";
+    if (why !== null) return finish(`the swarm is removed, and ${place} stays, because ${why}`);
+    await remove(kubectl, nameOf(namespace));
+    await untilGone(kubectl, signal, async () => [(await readNamespace(kubectl)) ?? []].flat().filter(isMadeByUp));
+    return finish(`the swarm and ${place} are removed`);
+  });
 }
 
-/** @throws LoadswarmError USAGE, or what the client throws */
-async function checkIdle(kubectl: Kubectl, own: readonly KubeObject[], io: Io): Promise<void> {
-  const pods = own.filter(({ kind }) => kind === "Pod").map((pod) => agentPodOf(pod as unknown as PodObject));
-  if (!pods.some(({ whyNotReady }) => whyNotReady === null)) return;
-  const client = swarmClient(kubectl, io);
-  const runs = await fetchRuns((request) => client.call(request)).catch((error: unknown) => {
+function remove(kubectl: Kubectl, ...args: string[]): Promise<string> {
+  return kubectl.run(["delete", ...args, "--wait=false", "--ignore-not-found"]);
+}
+
+/** Agents that end during a run take its last results with them. */
+async function stopActiveRuns(
+  client: FailoverClient,
+  own: readonly KubeObject[],
+  io: Io,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    const runs = await activeRuns(client, own);
+    if (runs.length === 0) return;
+    io.stderr.write(`${printable(`stopping ${runs.map(({ run }) => run).join(", ")}`)}\n`);
+    await stopRuns(client, runs, signal);
+  } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;
-    const hint = "Give --force to remove the swarm all the same.";
-    throw new LoadswarmError(error.code, `no agent says whether a run is active: ${error.message}`, hint, error);
+    warn(error.message, io);
+  }
+}
+
+/** Only its kubelet confirms the end of a pod, so one on a node that is down would stay, and keep the namespace. */
+async function untilPodsAreGone(kubectl: Kubectl, io: Io, signal: AbortSignal): Promise<void> {
+  const down = new Set((await readNodes(kubectl)).filter(isDown).map(({ metadata }) => metadata.name));
+  await untilGone(kubectl, signal, async (stalledMs) => {
+    const pods = await list(kubectl, ["pods"], OWN);
+    const isStuck = ({ metadata, spec }: KubeObject): boolean =>
+      metadata["deletionTimestamp"] !== undefined && (down.has(spec.nodeName) || stalledMs > POD_END_MS);
+    if (pods.length === 0 || !pods.every(isStuck)) return pods;
+    await remove(kubectl, "pods", OWN, "--force", "--grace-period=0");
+    const nodes = [...new Set(pods.map(({ spec }) => spec.nodeName))].sort().join(", ");
+    warn(`these nodes have not confirmed the end of their pods, and end them when they respond again: ${nodes}`, io);
+    return [];
   });
-  const active = runs.find(({ state }) => state === "scheduled" || state === "running");
-  if (active === undefined) return;
-  const hint = `Wait for its end, stop it with \`loadswarm stop --all --to k8s://${kubectl.place.namespace}\`, or give --force.`;
-  throw new LoadswarmError("USAGE", `run ${active.run} is ${active.state} in ${placeText(kubectl.place)}`, hint);
 }
 
 async function whyInUse(kubectl: Kubectl): Promise<string | null> {
@@ -80,17 +114,22 @@ async function whyInUse(kubectl: Kubectl): Promise<string | null> {
   }
 }
 
-async function untilGone({ place }: Kubectl, find: () => Promise<readonly KubeObject[]>): Promise<void> {
-  const sinceMs = performance.now();
-  for (let left = await find(); left.length > 0; left = await find()) {
+/** `find` is told for how long no object has gone. */
+async function untilGone(
+  { place }: Kubectl,
+  signal: AbortSignal,
+  find: (stalledMs: number) => Promise<readonly KubeObject[]>,
+): Promise<void> {
+  let fewest = Infinity;
+  for (let sinceMs = performance.now(); ; await sleep(pollIntervalMs(fewest), undefined, { signal })) {
+    const left = await find(performance.now() - sinceMs);
+    if (left.length === 0) return;
+    if (left.length < fewest) sinceMs = performance.now();
+    fewest = Math.min(fewest, left.length);
     if (performance.now() - sinceMs > GONE_WITHIN_MS) {
-      const hint = `See why, and then run down again: ${kubectlText(place, `describe ${nameOf(left[0]!)}`)}`;
-      throw new LoadswarmError(
-        "UNREACHABLE",
-        `Kubernetes has not removed ${someOf(left)} within ${GONE_WITHIN_MS / 1000} s`,
-        hint,
-      );
+      const hint = `See why with \`${kubectlText(place, `describe ${nameOf(left[0]!)}`)}\`, and then run \`${loadswarmText(place, "down")}\` again.`;
+      const message = `Kubernetes has not removed ${someOf(left)} within ${GONE_WITHIN_MS / 1000} s`;
+      throw new LoadswarmError("UNREACHABLE", message, hint);
     }
-    await sleep(POLL_MS);
   }
 }

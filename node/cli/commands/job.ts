@@ -1,6 +1,7 @@
 // `loadswarm job` prints a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace.
 
-import { placeText } from "../../client/kubernetes/failures.ts";
+import { commandText } from "../../client/command-text.ts";
+import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
@@ -9,11 +10,11 @@ import type { OptionSpec } from "../../loader/options/spec.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
-import { jobObjects } from "../cluster/job-objects.ts";
+import { type Job, jobObjects } from "../cluster/job-objects.ts";
 import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
 import { list } from "../cluster/namespace.ts";
-import { API_SERVICE, type KubeObject, yamlOf } from "../cluster/objects.ts";
-import { checkSchedule } from "../cluster/schedule.ts";
+import { API_SERVICE, type KubeObject, USER_IDS, yamlOf } from "../cluster/objects.ts";
+import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs } from "../output/outputs.ts";
 import { loadSource } from "../source/load-source.ts";
@@ -49,8 +50,9 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const objects = jobObjects({
     name: values.name ?? nameOf(loaded.plan.name),
     namespace,
-    image: values.image ?? (await imageOfAgents(kubectl)),
+    ...(values.image === null ? await likeAgents(kubectl) : { image: values.image, userIds: null }),
     schedule: values.schedule,
+    timeZone: values["time-zone"],
     secrets: values["env-from"],
     args: [source.replace(/^-/, "./-"), ...argumentsOf(values)],
     files,
@@ -60,6 +62,8 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
       "the files are too large for plain `kubectl apply`; use `kubectl create` or `kubectl apply --server-side`",
       io,
     );
+  if (values.schedule !== null && values["time-zone"] === null && !values.schedule.startsWith("@every"))
+    warn("without --time-zone, the schedule is in the time zone of the control plane, which is usually UTC", io);
   io.stdout.write(yamlOf(objects));
   return EXIT.pass;
 }
@@ -67,6 +71,11 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
 function checkFlags(source: string, values: Values, io: Io): void {
   if (source === "-") throw new LoadswarmError("USAGE", "a Job cannot read its test from stdin", "Give a file.");
   if (values.schedule !== null) checkSchedule(values.schedule);
+  if (values["time-zone"] !== null) {
+    checkTimeZone(values["time-zone"]);
+    if (values.schedule === null)
+      throw new LoadswarmError("USAGE", "--time-zone needs --schedule", "Leave it out for a Job that runs at once.");
+  }
   if (values.name !== null) checkObjectName("--name", values.name, MAX_NAME_LENGTH);
   if (OF_THE_SWARM.test(values.name ?? ""))
     throw new LoadswarmError("USAGE", `--name ${values.name} is that of the agents' ConfigMap`, "Choose another.");
@@ -77,7 +86,8 @@ function checkFlags(source: string, values: Values, io: Io): void {
   );
   const [lost] = [...outputs, ...values.out.filter((each) => /^(json|csv)=(?!-$)/.test(each)).map(() => "out")];
   if (lost !== undefined) {
-    const hint = `Give - for the Job's log, or write the file afterwards: loadswarm report --to ${values.to} --html FILE`;
+    const report = commandText("report", { to: values.to, context: values["kube-context"] }, "--html FILE");
+    const hint = `Give - for the Job's log, or write the file afterwards: ${report}`;
     throw new LoadswarmError("USAGE", `the file of --${lost} would vanish with the Job's pod`, hint);
   }
   checkOutputs(values, [], io);
@@ -134,7 +144,8 @@ async function variablesOf(
   return variables;
 }
 
-async function imageOfAgents(open: () => Promise<Kubectl>): Promise<string> {
+/** The cluster has admitted the agents with these user ids, which on OpenShift differ in each namespace. */
+async function likeAgents(open: () => Promise<Kubectl>): Promise<Pick<Job, "image" | "userIds">> {
   const kubectl = await open().catch((error: LoadswarmError) => {
     throw new LoadswarmError(error.code, error.message, "With --image IMAGE, job needs no cluster.", error);
   });
@@ -143,9 +154,12 @@ async function imageOfAgents(open: () => Promise<Kubectl>): Promise<string> {
     String(b.metadata["creationTimestamp"]).localeCompare(a.metadata["creationTimestamp"]),
   )[0];
   const { image, ports } = newest?.["spec"].containers.find(({ name }: KubeObject) => name === "agent") ?? {};
-  if (ports?.some(({ name }: KubeObject) => name === "api")) return image;
+  const ids = Object.entries(newest?.["spec"].securityContext ?? {}).filter(([name]) => USER_IDS.includes(name));
+  if (ports?.some(({ name }: KubeObject) => name === "api")) return { image, userIds: Object.fromEntries(ids) };
   const problem = newest === undefined ? "has no agents" : `has agents without the Service ${API_SERVICE}`;
   const hint =
-    "Start a swarm with `loadswarm up`, or prepare the chart as “Tests as Jobs” in docs/kubernetes.md shows.";
+    newest === undefined
+      ? `Start them: ${loadswarmText(kubectl.place, "up")}`
+      : "The chart makes it with its value api.enabled. “Tests as Jobs” in docs/kubernetes.md has the commands.";
   throw new LoadswarmError("USAGE", `${placeText(kubectl.place)} ${problem}`, hint);
 }

@@ -1,16 +1,23 @@
 // `loadswarm up` starts a swarm in a Kubernetes namespace, or changes the one that it has started there.
 
-import { placeText } from "../../client/kubernetes/failures.ts";
+import { shellWord } from "../../client/command-text.ts";
+import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
+import { activeRuns } from "../cluster/active-runs.ts";
+import { type Change, changeLines, harmOf } from "../cluster/changes.ts";
+import { checkClaim } from "../cluster/history-claim.ts";
+import { untilInterrupted } from "../cluster/interruption.ts";
 import { type Keys, keysBeside, SECRET_NAMES, secretIn, sharedKeys, SWARM_KEY } from "../cluster/keys.ts";
+import { isOnLaptop, LAPTOP_SIZE } from "../cluster/laptop.ts";
 import { namespaceOf } from "../cluster/names.ts";
-import { checkRights, list, readNamespace, RESOURCES, type Right, send } from "../cluster/namespace.ts";
+import { assignsUserIds, checkRights, list, readNamespace, RESOURCES, type Right, send } from "../cluster/namespace.ts";
 import { isMadeByUp, JOB_LABELS, type KubeObject, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
 import { namespaceFor, relabelled } from "../cluster/pod-security.ts";
-import { swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
-import { DEFAULTS, givenSettings, imageOf, type Settings, sizeFor } from "../cluster/settings.ts";
+import { type Formed, swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
+import { DEFAULTS, givenSettings, imageOf, pushLines, type Settings, sizeFor } from "../cluster/settings.ts";
 import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
 import type { Invocation } from "../invocation.ts";
@@ -28,62 +35,107 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const { values, positionals, io } = invocation;
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
+  const say = (...lines: string[]): void => void io.stderr.write(printableLines(`${lines.join("\n  ")}\n`));
+  // --for has already said this for its test, and a DaemonSet's size is known only later.
+  const pushesOf = (settings: Settings): string[] =>
+    values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
   if (values["dry-run"]) {
-    const settings = await settingsOf(invocation, given, []);
+    const settings = await settingsOf(invocation, { namespace, context: values["kube-context"] }, given, []);
     const objects = swarmObjects(namespace, settings, "(made by loadswarm up)");
     io.stdout.write(yamlOf([namespaceFor(namespace, settings), ...objects]));
-    io.stderr.write(`dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}\n`);
+    say(`dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}`, ...pushesOf(settings));
     return EXIT.pass;
   }
-  const say = (text: string): void => void io.stderr.write(printableLines(`${text}\n`));
   const kubectl = await Kubectl.open(namespace, values["kube-context"], io);
+  const { place } = kubectl;
   const found = await readNamespace(kubectl);
   if (found?.metadata["deletionTimestamp"] !== undefined)
-    throw new LoadswarmError("USAGE", `${placeText(kubectl.place)} is being deleted`, "Wait until it is gone.");
+    throw new LoadswarmError("USAGE", `${placeText(place)} is being deleted`, "Wait until it is gone.");
   await checkRights(kubectl, found === null ? [["create", "namespaces"], ...RIGHTS] : RIGHTS);
   const existing = found === null ? [] : await list(kubectl, [...RESOURCES, "pods"]);
   const own = existing.filter(isMadeByUp);
-  const settings = await settingsOf(invocation, given, own);
-  const keys = await keysOf(invocation, namespace, settings, own);
+  const settings = await settingsOf(
+    invocation,
+    place,
+    { ...given, assignsUserIds: await assignsUserIds(kubectl) },
+    own,
+  );
+  const keys = await keysOf(invocation, place, settings, own);
   const secrets = keys.missing.map((secret) => marked(secret, namespace));
   const objects = swarmObjects(namespace, settings, keys.operator);
   checkOthers(kubectl, existing, [...secrets, ...objects]);
+  if (settings.historyClaim !== "") await checkClaim(kubectl, settings.historyClaim, io);
   const changedNamespace = found === null ? [] : await relabelled(kubectl, found, settings, storedIn(own));
   const closesMesh = settings.mesh === "closed" && own.some((object) => nameOf(object) === MESH_POLICY);
   if (closesMesh) await checkRights(kubectl, [["delete", "networkpolicies.networking.k8s.io"]]);
+  const before = runningIn(own);
+  const change = before === null ? null : { before, after: settings, own, wanted: objects };
+  if (change !== null && !values.force) await checkRuns(kubectl, change, io);
 
-  say(`${own.length === 0 ? "starting" : "updating"} ${described(settings)} in ${placeText(kubectl.place)}`);
+  const changes = change === null ? [] : changeLines(change);
+  say(
+    `${change === null ? "starting" : "updating"} ${described(settings)} in ${placeText(place)}`,
+    ...changes,
+    ...pushesOf(settings),
+  );
   if (settings.allowTargets.length === 0) warn("the agents may load no target until you give --allow-target", io);
   if (settings.mesh === "node" && (found === null || changedNamespace.length > 0))
     warn("the namespace gets the Pod Security level privileged, because --mesh node needs a host port", io);
-  // `create` fails if another `up` was quicker, where `apply` would replace its keys.
-  const created = [...(found === null ? [namespaceFor(namespace, settings)] : []), ...secrets];
-  if (created.length > 0) await send(kubectl, ["create", "--validate=false"], created);
-  await send(kubectl, APPLY, [...changedNamespace, ...objects]);
-  if (closesMesh) await kubectl.run(["delete", MESH_POLICY, "--ignore-not-found"]);
-  const client = swarmClient(kubectl, io);
-  const { pods, others } = await untilOneSwarm({ kubectl, client, site: settings, timeoutMs: values.timeout, say });
-  const [agents, seeds] = [pods.length, joinAddresses(settings, pods).join(",")];
-  const address = `k8s://${namespace}${values["kube-context"] === null ? "" : ` --kube-context ${values["kube-context"]}`}`;
-  const next = [
-    `${agents === 1 ? "1 agent is" : `${agents} agents are`} one swarm in ${placeText(kubectl.place)}${others === 0 ? "" : `, with ${others} more at other sites`}`,
-    ...(seeds === "" ? [] : [`  Add a site:  --join ${seeds} --keys-from ${kubectl.place.context ?? "CONTEXT"}`]),
-    `  Run a test:  loadswarm publish ${values.for ?? "FILE"} --to ${address}`,
-    `  Remove it:   loadswarm down ${address}`,
+  const left = [
+    `the swarm's objects stay in ${placeText(place)}, and Kubernetes goes on starting its pods`,
+    `Wait for it: ${loadswarmText(place, "up")}`,
+    `Remove it:   ${loadswarmText(place, "down")}`,
   ];
-  io.stdout.write(printableLines(`${next.join("\n")}\n`));
-  return EXIT.pass;
+  return untilInterrupted(io, left, async (signal) => {
+    // `create` fails if another `up` was quicker, where `apply` would replace its keys.
+    const created = [...(found === null ? [namespaceFor(namespace, settings)] : []), ...secrets];
+    if (created.length > 0) await send(kubectl, ["create", "--validate=false"], created);
+    await send(kubectl, APPLY, [...changedNamespace, ...objects]);
+    if (closesMesh) await kubectl.run(["delete", MESH_POLICY, "--ignore-not-found"]);
+    const client = swarmClient(kubectl, io);
+    const swarm = await untilOneSwarm({ kubectl, client, site: settings, timeoutMs: values.timeout, say, signal });
+    if (settings.isDaemonSet) for (const line of pushLines(settings, swarm.pods.length)) say(line);
+    if (swarm.missing.length > 0)
+      say("warning: some agents are missing, and join when their nodes can run them:", ...swarm.missing);
+    io.stdout.write(printableLines(resultText(place, settings, swarm, values.for ?? "FILE")));
+    return EXIT.pass;
+  });
+}
+
+function resultText(place: Place, settings: Settings, { pods, others }: Formed, test: string): string {
+  const seeds = joinAddresses(settings, pods).join(",");
+  const lines = [
+    `${pods.length === 1 ? "1 agent is" : `${pods.length} agents are`} one swarm in ${placeText(place)}${others === 0 ? "" : `, with ${others} more at other sites`}`,
+    ...(seeds === "" ? [] : [`  Add a site:  --join ${seeds} --keys-from ${shellWord(place.context ?? "CONTEXT")}`]),
+    `  Run a test:  ${loadswarmText(place, `publish ${shellWord(test)}`)}`,
+    `  Remove it:   ${loadswarmText(place, "down")}`,
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+/** @throws LoadswarmError USAGE, or what the client throws */
+async function checkRuns(kubectl: Kubectl, change: Change, io: Io): Promise<void> {
+  const harm = harmOf(change);
+  if (harm === null) return;
+  const [active] = await activeRuns(swarmClient(kubectl, io), change.own);
+  if (active === undefined) return;
+  const stop = loadswarmText(kubectl.place, "stop --all");
+  const hint = `Nothing was changed. Wait for the run's end, stop it with \`${stop}\`, or give --force.`;
+  throw new LoadswarmError("USAGE", `run ${active.run} is ${active.state}, and ${harm}`, hint);
 }
 
 async function keysOf(
   { values, io }: Invocation<"up">,
-  namespace: string,
+  place: Place,
   { join }: Settings,
   own: readonly KubeObject[],
 ): Promise<Keys> {
   const context = values["keys-from"];
   if (context !== null)
-    return keysBeside(own, await sharedKeys(await Kubectl.open(namespace, context, io, "--keys-from"), own));
+    return keysBeside(
+      own,
+      await sharedKeys(await Kubectl.open(place.namespace, context, io, "--keys-from"), place, own),
+    );
   if (join.length === 0 || secretIn(own, SWARM_KEY) !== undefined) return keysBeside(own);
   const hint = "Copy the keys of the other cluster with --keys-from CONTEXT. Nothing was changed.";
   throw new LoadswarmError("USAGE", "agents with a new swarm key cannot join another site", hint);
@@ -93,9 +145,17 @@ function storedIn(own: readonly KubeObject[]): Partial<Settings> {
   return JSON.parse(own.find(({ kind }) => kind === "ConfigMap")?.metadata.annotations?.[SETTINGS] ?? "{}");
 }
 
+/** Returns the settings of the swarm as it runs, with what kubectl has changed, or null if there is no swarm yet. */
+function runningIn(own: readonly KubeObject[]): Settings | null {
+  const spec = own.find(({ kind }) => kind === "Deployment")?.["spec"];
+  if (spec === undefined) return null;
+  return { ...DEFAULTS, ...storedIn(own), replicas: spec.replicas, image: spec.template.spec.containers[0].image };
+}
+
 /** What the flags leave open stays as it is in the cluster, also a size that `kubectl scale` has set. */
 async function settingsOf(
-  { values, positionals, io }: Invocation<"up">,
+  { values, io }: Invocation<"up">,
+  place: Place,
   given: Partial<Settings>,
   own: readonly KubeObject[],
 ): Promise<Settings> {
@@ -103,11 +163,11 @@ async function settingsOf(
   const isDaemonSet = given.isDaemonSet ?? before.isDaemonSet ?? false;
   if (isDaemonSet !== (before.isDaemonSet ?? isDaemonSet)) {
     const message = `the swarm is ${isDaemonSet ? "a Deployment" : "a DaemonSet"}, and up cannot change that`;
-    throw new LoadswarmError("USAGE", message, `Remove it first: loadswarm down ${positionals[0]}`);
+    throw new LoadswarmError("USAGE", message, `Remove it first: ${loadswarmText(place, "down")}`);
   }
   const live: number | undefined = own.find(({ kind }) => kind === "Deployment")?.["spec"].replicas;
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
-  const settings = { ...DEFAULTS, ...before, replicas, ...given };
+  const settings = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before, replicas, ...given };
   checkSite(settings);
   return values.for === null ? settings : { ...settings, ...(await sizeFor(values.for, settings, io)), ...given };
 }

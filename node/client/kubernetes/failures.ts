@@ -1,6 +1,7 @@
 // Turns what kubectl wrote when it failed into one error that names the cause and the remedy.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { commandText, shellWord } from "../command-text.ts";
 
 /** This has what a message needs to say where kubectl was working. */
 export interface Place {
@@ -22,7 +23,12 @@ export function placeText({ namespace, context }: Place): string {
 }
 
 export function kubectlText({ namespace, context }: Place, args: string): string {
-  return `kubectl ${context === null ? "" : `--context ${context} `}-n ${namespace} ${args}`;
+  return `kubectl ${context === null ? "" : `--context ${shellWord(context)} `}-n ${namespace} ${args}`;
+}
+
+/** The command names the context even if that is the current one, because the user may switch before running it. */
+export function loadswarmText({ namespace, context }: Place, command: string, flags = ""): string {
+  return commandText(command, { to: `k8s://${namespace}`, context }, flags);
 }
 
 export function withoutLog(stderr: string): string {

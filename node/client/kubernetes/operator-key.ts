@@ -17,7 +17,7 @@ export function operatorKeyIn(data: Data): KeyObject {
     return readOperatorKey(decodeText(Buffer.from(data?.["operator.key"] ?? "", "base64")));
   } catch {
     const hint =
-      "Put the output of `loadswarm keygen --operator` there, or delete the Secret and run `loadswarm up` again.";
+      "Put the output of `loadswarm keygen --operator` there, or delete the Secret, which up then makes again.";
     throw invalidConfig(`the Secret ${OPERATOR_SECRET} has no operator key under "operator.key"`, hint);
   }
 }

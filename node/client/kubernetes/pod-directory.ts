@@ -8,7 +8,16 @@ import { exchange, SilenceError } from "../client.ts";
 import type { Directory, Endpoint } from "../endpoint.ts";
 import { kubectlText, placeText } from "./failures.ts";
 import { type Forward, Kubectl, KubectlError } from "./kubectl.ts";
-import { AGENT_SELECTOR, type AgentPod, agentPodOf, chooseSwarm, noReadyAgent, type PodObject } from "./pods.ts";
+import {
+  AGENT_SELECTOR,
+  type AgentPod,
+  agentPodOf,
+  chooseSwarm,
+  noAgent,
+  noReadyAgent,
+  type PodObject,
+  type Workload,
+} from "./pods.ts";
 
 /** One round tries this many pods. Each silent one takes seconds, and the next round begins with those not yet tried. */
 const MAX_LISTED = 4;
@@ -72,9 +81,13 @@ class PodDirectory implements Directory {
     const own = all.filter(({ swarm }) => this.#swarm === null || swarm === this.#swarm);
     const ready = new Map(own.filter((pod) => pod.whyNotReady === null).map((pod) => [`pod/${pod.name}`, pod]));
     for (const [name, route] of this.#routes) if (!ready.has(name)) route.then((each) => each.close!()).catch(() => {});
+    if (own.length === 0) throw noAgent(await this.#workloads(), place);
     if (ready.size === 0) throw noReadyAgent(own, place);
     for (const [name, pod] of ready) this.#pods.set(name, pod);
-    return this.#inOrder([...ready.keys()]).slice(0, MAX_LISTED);
+    // The pod that the user named comes first, because agents that are cut off from each other respond differently.
+    const isNamed = (name: string): boolean => name === `pod/${this.#wanted}` && !this.#failedAtMs.has(name);
+    const inOrder = this.#inOrder([...ready.keys()]);
+    return [...inOrder.filter(isNamed), ...inOrder.filter((name) => !isNamed(name))].slice(0, MAX_LISTED);
   }
 
   /** Nodes that have failed come last. Otherwise each node has a turn, oldest pod first, since a new one may not have joined. */
@@ -95,12 +108,21 @@ class PodDirectory implements Directory {
 
   /** A namespace that does not exist has no pods either. Few users may read namespaces, so a refusal says nothing. */
   async #checkNamespace(): Promise<void> {
-    const { namespace, context } = this.#kubectl.place;
-    const error = await this.#kubectl.get("namespace", namespace).catch((failure: unknown) => failure);
+    const { place } = this.#kubectl;
+    const error = await this.#kubectl.get("namespace", place.namespace).catch((failure: unknown) => failure);
     if (!(error instanceof KubectlError && error.reason.includes("(NotFound)"))) return;
-    const find = `kubectl ${context === null ? "" : `--context ${context} `}get pods -A -l ${AGENT_SELECTOR}`;
+    const find = kubectlText(place, `get pods -A -l ${AGENT_SELECTOR}`);
     const hint = `Choose another context with --kube-context, or find the namespace of the agents: ${find}`;
-    throw new LoadswarmError("USAGE", `${placeText(this.#kubectl.place)} does not exist`, hint);
+    throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
+  }
+
+  /** A user who may only run tests cannot list these. */
+  async #workloads(): Promise<readonly Workload[]> {
+    const found = this.#kubectl.get<{ items: Workload[] }>(
+      "daemonsets.apps,deployments.apps",
+      `--selector=${AGENT_SELECTOR}`,
+    );
+    return (await found.catch(() => null))?.items ?? [];
   }
 
   #described(name: string, pod: AgentPod): { name: string; hint: string } {

@@ -1,7 +1,7 @@
 // Reads from Kubernetes' pods which swarm each agent belongs to, whether it is ready, and how to reach its API.
 
 import { LoadswarmError } from "../../common/errors.ts";
-import { kubectlText, type Place, placeText } from "./failures.ts";
+import { kubectlText, loadswarmText, type Place, placeText } from "./failures.ts";
 
 /** The manifests and the chart of every release put this label on the pods of agents, and on no others. */
 export const AGENT_SELECTOR = "loadswarm.io/agent=true";
@@ -26,6 +26,17 @@ export interface PodObject {
     readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason?: string }[];
     readonly containerStatuses?: readonly { readonly state?: { readonly waiting?: { readonly reason?: string } } }[];
   };
+}
+
+/** This is the part of a DaemonSet or Deployment that matters here. */
+export interface Workload {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly spec: {
+    readonly replicas?: number;
+    readonly template: { readonly spec: { readonly nodeSelector?: Readonly<Record<string, string>> } };
+  };
+  readonly status?: { readonly desiredNumberScheduled?: number };
 }
 
 export interface AgentPod {
@@ -87,13 +98,29 @@ export function chooseSwarm(pods: readonly AgentPod[], wanted: string | null, pl
   throw new LoadswarmError("USAGE", `${placeText(place)} ${problem}`, `Choose a swarm: ${choices.join(" or ")}`);
 }
 
+/** Returns the labels that a workload's nodes must have, as KEY=VALUE. */
+export function nodeLabelsOf({ spec }: Workload): string[] {
+  return Object.entries(spec.template.spec.nodeSelector ?? {}).map(([key, value]) => `${key}=${value}`);
+}
+
+export function noAgent(workloads: readonly Workload[], place: Place): LoadswarmError {
+  const workload = workloads.find(({ kind }) => kind === "DaemonSet") ?? workloads[0];
+  return new LoadswarmError("UNREACHABLE", `${placeText(place)} has no pods of agents`, remedyFor(workload, place));
+}
+
+function remedyFor(workload: Workload | undefined, place: Place): string {
+  if (workload === undefined)
+    return `Check the namespace and the context, or start agents: ${loadswarmText(place, "up")}`;
+  const name = `${workload.kind.toLowerCase()}/${workload.metadata.name}`;
+  if (workload.spec.replicas === 0)
+    return `The Deployment has no replicas: ${kubectlText(place, `scale ${name} --replicas=3`)}`;
+  if (workload.status?.desiredNumberScheduled !== 0)
+    return `See why none is created: ${kubectlText(place, `describe ${name}`)}`;
+  const label = kubectlText(place, `label node NODE ${nodeLabelsOf(workload).join(" ")}`);
+  return `The DaemonSet runs only on labelled nodes whose taints it tolerates: ${label}`;
+}
+
 export function noReadyAgent(pods: readonly AgentPod[], place: Place): LoadswarmError {
-  if (pods.length === 0) {
-    const hint =
-      "Check the namespace and the context, or install the agents as docs/kubernetes.md shows.\n" +
-      "The DaemonSet runs them only on labelled nodes: kubectl label node NAME loadswarm.io/pool=true";
-    return new LoadswarmError("UNREACHABLE", `${placeText(place)} has no pods of agents`, hint);
-  }
   const states = Array.from(
     Map.groupBy(pods, (pod) => pod.whyNotReady),
     ([why, { length }]) => `${length} ${why}`,

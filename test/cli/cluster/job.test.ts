@@ -7,7 +7,7 @@ import { it } from "node:test";
 import { COMMAND_SPECS } from "../../../node/cli/args/command-specs.ts";
 import { resolveOptions } from "../../../node/cli/args/options.ts";
 import { checkSchedule } from "../../../node/cli/cluster/schedule.ts";
-import { FakeCluster } from "../../client/kubernetes/fake-cluster.ts";
+import { FakeCluster, pod } from "../../client/kubernetes/fake-cluster.ts";
 import { objectsOf } from "../../kubernetes/manifest.ts";
 import { refusalsOf } from "../../kubernetes/restricted.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
@@ -45,8 +45,8 @@ async function printed(...args) {
   assert.equal(code, 0, err);
   const objects = objectsOf(out);
   const { spec } = objects.at(-1);
-  const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
-  return { out, objects, pod, container: pod.containers[0] };
+  const podSpec = (spec.jobTemplate?.spec ?? spec).template.spec;
+  return { out, objects, pod: podSpec, container: podSpec.containers[0] };
 }
 
 it("mounts a script's modules, packages and data where they lie, byte for byte, in a restricted pod", async () => {
@@ -119,7 +119,33 @@ it("checks a test with the variables of its Secret, and prints none of them", as
   assert.ok(!out.includes("hidden"));
 });
 
+it("gives a CronJob its time zone and skips a late run", async () => {
+  for (const timeZone of ["Europe/Berlin", "Asia/Kolkata", "America/Argentina/Buenos_Aires", "Etc/GMT+5", "UTC"]) {
+    const { objects } = await printed("http://shop.test/", "--schedule", "0 3 * * *", "--time-zone", timeZone);
+    assert.partialDeepStrictEqual(objects[0].spec, { timeZone, startingDeadlineSeconds: 120 });
+  }
+});
+
+it("runs as the user that the cluster has given the agents, and says which value of the chart a Job needs", async () => {
+  const agent = pod("a", "");
+  const { spec } = agent.object;
+  const { env } = new FakeCluster({ pods: [agent] });
+  const args = ["http://shop.test/", "--to", "k8s://load"];
+  assert.match((await job(args, env)).err, /without the Service loadswarm-api.*api\.enabled/s);
+  spec.containers[0].ports.push({ name: "api" });
+  spec.securityContext = { fsGroup: 1000680000 };
+  const [made] = objectsOf((await job(args, new FakeCluster({ pods: [agent] }).env)).out);
+  const { runAsUser, runAsGroup, fsGroup } = made.spec.template.spec.securityContext;
+  assert.deepEqual([runAsUser, runAsGroup, fsGroup], [undefined, undefined, 1000680000]);
+});
+
+const DAILY = ["plan.yaml", "--schedule", "@daily", "--time-zone"];
 const REFUSALS = {
+  "an unknown time zone": [[...DAILY, "Europe/Atlantis"], /is not a time zone/],
+  "a time zone in lower case": [[...DAILY, "europe/berlin"], /Write it as Europe\/Berlin/],
+  "an offset as a time zone": [[...DAILY, "+01:00"], /is not a time zone/],
+  "an abbreviation as a time zone": [[...DAILY, "PST"], /is not a time zone/],
+  "a time zone without a schedule": [["plan.yaml", "--time-zone", "UTC"], /needs --schedule/],
   "a bad schedule": [["plan.yaml", "--schedule", "61 * * * *"], /has no valid minute/],
   "files beyond 1 MiB": [
     ["http://shop.test/", "--body-file", "large.txt"],

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { keysBeside } from "../../../node/cli/cluster/keys.ts";
-import { problemOf } from "../../../node/cli/cluster/pod-problems.ts";
 import { membershipOf } from "../../../node/cli/cluster/rollout.ts";
 import { DEFAULTS } from "../../../node/cli/cluster/settings.ts";
 import { marked, swarmObjects } from "../../../node/cli/cluster/swarm-objects.ts";
 import { FakeCluster, kubeconfig } from "../../client/kubernetes/fake-cluster.ts";
-import { find, objectsOf } from "../../kubernetes/manifest.ts";
+import { find, objectsOf, podsOf } from "../../kubernetes/manifest.ts";
+import { until } from "../../support/until.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
 
 const UP = ["up", "k8s://load"];
@@ -48,6 +48,14 @@ const REFUSALS = {
     [...UP, "--mesh", "node"],
     /level baseline/,
   ],
+  "a toleration without an effect": [{}, [...UP, "--toleration", "spot=true"], /not KEY\[=VALUE\]:EFFECT/],
+  "a misspelt effect": [{}, [...UP, "--toleration", "spot:noschedule"], /not KEY\[=VALUE\]:EFFECT/],
+  "a selector without a value": [{}, [...UP, "--node-selector", "pool"], /"pool" is not KEY=VALUE/],
+  "a selector with a bad key": [{}, [...UP, "--node-selector", "A.b/c/d=e"], /is not KEY=VALUE/],
+  "two values of one label": [{}, [...UP, "--node-selector", "a=b,a=c"], /two values for a/],
+  "a bad name of a claim": [{}, [...UP, "--history-claim", "My_Claim"], /is not a name in Kubernetes/],
+  "a claim that does not exist": [{}, [...UP, "--history-claim", "runs"], /has no PersistentVolumeClaim runs/],
+  "an unknown kind of histogram": [{}, [...UP, "--remote-write-histograms", "old"], /native.*classic/s],
   "no kubectl": [{ env: { PATH: "/nonexistent" } }, UP, /needs kubectl.*Install it/s],
   "no context": [{ config: kubeconfig("", "dev") }, UP, /no current context.*--kube-context: dev/s],
   "a bare namespace": [{}, ["up", "load"], /"load" is not k8s:\/\/NAMESPACE/],
@@ -104,7 +112,7 @@ async function up(state, ...flags) {
   return { created: sent("create"), applied: sent("apply"), shown: out + err + JSON.stringify(cluster.calls) };
 }
 
-describe("up", { concurrency: true }, () => {
+describe("up", { concurrency: 4 }, () => {
   it("names the context, and shows its keys in no output, argument or variable", async () => {
     const { created, applied, shown } = await up({});
     assert.match(shown, /^starting 3 agents .* in the namespace load of the context dev\n/);
@@ -173,10 +181,81 @@ describe("up", { concurrency: true }, () => {
         { mesh: "outbound", join: ["eu.test:7400"] },
         [pod],
         [pod, ending],
+        0,
       );
     };
     assert.match((await stateWith("new", "old")).problem.text, /no others at eu.test:7400/);
     assert.deepEqual((await stateWith("new", "far")).formed, { pods: [pod], others: 1 });
+  });
+
+  it("puts tolerations, a selector and a claim into the pods, and keeps them", async () => {
+    const spot = "kubernetes.azure.com/scalesetpriority";
+    const claim = { ...object("PersistentVolumeClaim", "runs"), spec: { accessModes: ["ReadWriteOnce"] } };
+    const flags = `--daemonset --toleration ${spot}=spot:NoSchedule --toleration gpu:NoExecute --node-selector pool=load`;
+    const first = await up({ objects: [claim] }, ...flags.split(" "), "--history-claim", "runs");
+    assert.match(first.shown, /the claim runs is not ReadWriteMany/);
+    const again = await up({ objects: [claim, ...first.created, ...first.applied] });
+    assert.match(again.shown, /^updating .*\n  no setting changes\n/m);
+    const pods = podsOf(again.applied);
+    assert.equal(pods.length, 2);
+    for (const { spec } of pods) {
+      assert.deepEqual(spec.nodeSelector, { pool: "load" });
+      assert.deepEqual(spec.tolerations.slice(1), [
+        { key: spot, operator: "Equal", value: "spot", effect: "NoSchedule" },
+        { key: "gpu", operator: "Exists", effect: "NoExecute" },
+      ]);
+      assert.deepEqual(
+        spec.volumes.find(({ name }) => name === "state"),
+        { name: "state", persistentVolumeClaim: { claimName: "runs" } },
+      );
+    }
+  });
+
+  it("says how much the agents push, and passes on the options that lower it", async () => {
+    const flags = "--agents 200 --remote-write-url http://p.test/w --remote-write-interval 15s --metrics-detail lean";
+    const { err, out } = await runCli([...UP, "--dry-run", ...flags.split(" "), "--remote-write-histograms=classic"]);
+    assert.match(err, /200 agents push about [\d,]+ series and [\d,]+ samples a minute.*--remote-write-interval 30s/);
+    assert.partialDeepStrictEqual(find(objectsOf(out), "ConfigMap/loadswarm").data, {
+      LOADSWARM_REMOTE_WRITE_INTERVAL: "15000ms",
+      LOADSWARM_REMOTE_WRITE_HISTOGRAMS: "classic",
+      LOADSWARM_METRICS_DETAIL: "lean",
+    });
+  });
+
+  it("leaves the user ids to OpenShift", async () => {
+    const { applied } = await up({ apiVersions: ["security.openshift.io/v1"] });
+    assert.deepEqual(Object.keys(podsOf(applied)[0].spec.securityContext), [
+      "runAsNonRoot",
+      "seccompProfile",
+      "sysctls",
+    ]);
+  });
+
+  it("fits a laptop's cluster, and keeps the context in the commands that it advises", async () => {
+    const { applied, shown } = await up(
+      { config: kubeconfig("eu", "eu", "kind-my own") },
+      "--kube-context",
+      "kind-my own",
+    );
+    assert.deepEqual(podsOf(applied)[0].spec.containers[0].resources.requests, { cpu: "250m", memory: "768Mi" });
+    const advised = shown.match(/(?<=`loadswarm )[^`]+/g);
+    assert.deepEqual(
+      advised,
+      ["up", "down"].map((name) => `${name} k8s://load --kube-context 'kind-my own'`),
+    );
+  });
+
+  it("says at Ctrl-C what is left and how to remove it", async () => {
+    const cluster = new FakeCluster({});
+    const started = cluster.start([...UP, "--kube-context", "prod"]);
+    await until("up waits", () => started.stderr.includes("pods are ready"));
+    started.child.kill("SIGINT");
+    const { code, stderr } = await started.finished;
+    assert.match(
+      stderr,
+      /interrupted: .* stay in the namespace load.*loadswarm down k8s:\/\/load --kube-context prod\n$/s,
+    );
+    assert.equal(code, 130);
   });
 
   it("replaces the pods for another target, and not for another size", () => {
@@ -197,35 +276,4 @@ describe("up", { concurrency: true }, () => {
     assert.ok(agents > 3);
     assert.equal(find(objects, "Deployment/loadswarm").spec.replicas, agents);
   });
-});
-
-it("explains the problems that the cluster's test does not meet", () => {
-  const daemonSet = (desiredNumberScheduled) => ({
-    metadata: { uid: "d" },
-    status: { desiredNumberScheduled, currentNumberScheduled: 0 },
-  });
-  const refusal = (message) => [
-    { involvedObject: { uid: "d" }, message: `Error creating: pods "a" is forbidden: ${message}` },
-  ];
-  const ended = (terminated) => [
-    {
-      metadata: { name: "a" },
-      status: { containerStatuses: [{ name: "agent", state: { waiting: {} }, lastState: { terminated } }] },
-    },
-  ];
-  assert.match(problemOf([daemonSet(0)], [], []).text, /no node has the label/);
-  assert.match(
-    problemOf([daemonSet(2)], [], refusal('violates PodSecurity "restricted"')).text,
-    /^Pod Security refuses the pods: viol/,
-  );
-  assert.match(
-    problemOf([daemonSet(2)], [], refusal("a webhook says no")).text,
-    /^the cluster refuses the pods: a webhook/,
-  );
-  assert.match(problemOf([], ended({ reason: "OOMKilled" }), []).hint, /--memory/);
-  assert.partialDeepStrictEqual(problemOf([], ended({ exitCode: 104 }), []), {
-    text: "the agents exit with code 104",
-    crashedPod: "a",
-  });
-  assert.equal(problemOf([daemonSet(2)], [], []), null);
 });

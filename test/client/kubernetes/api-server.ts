@@ -51,8 +51,6 @@ export async function startApiServer({ object, port }, token) {
     socket.on("error", () => {});
     // kubectl asks for a WebSocket first, and falls back to SPDY.
     if (!isKnown(request) || request.method !== "POST") return socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
-    const headers = "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: portforward.k8s.io";
-    socket.write(`HTTP/1.1 101 Switching Protocols\r\n${headers}\r\n\r\n`);
     return forward(socket, port);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -60,7 +58,9 @@ export async function startApiServer({ object, port }, token) {
 }
 
 /** Accepts every stream without reading its headers. One that carries data is a connection, and the others are for errors. */
-function forward(socket, port) {
+export function forward(socket, port) {
+  const headers = "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: portforward.k8s.io";
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\n${headers}\r\n\r\n`);
   const send = (first, flags, body) => {
     const head = Buffer.alloc(8);
     head.writeUInt32BE(first);

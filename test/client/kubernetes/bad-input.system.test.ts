@@ -66,7 +66,30 @@ const ROWS = {
     /no pods of agents/,
     /Check the namespace/,
   ],
-  "a namespace without agents": [{}, TO, 112, /has no pods of agents/, /kubectl label node/],
+  "a namespace without agents": [{}, TO, 112, /has no pods of agents/, /loadswarm up k8s:\/\/load --kube-context dev/],
+  "a DaemonSet without nodes": [
+    {
+      objects: [
+        {
+          kind: "DaemonSet",
+          metadata: { name: "loadswarm" },
+          spec: { template: { spec: { nodeSelector: { pool: "a" } } } },
+          status: { desiredNumberScheduled: 0 },
+        },
+      ],
+    },
+    TO,
+    112,
+    /has no pods of agents/,
+    /kubectl --context dev -n load label node NODE pool=a/,
+  ],
+  "a Deployment without replicas": [
+    { objects: [{ kind: "Deployment", metadata: { name: "loadswarm" }, spec: { replicas: 0 } }] },
+    TO,
+    112,
+    /has no pods of agents/,
+    /kubectl --context dev -n load scale deployment\/loadswarm/,
+  ],
   "no ready agent": [
     { pods: ["a", "b"].map((name) => pod(name, "", waiting("ImagePullBackOff"))) },
     TO,

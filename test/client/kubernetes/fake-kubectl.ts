@@ -37,7 +37,7 @@ function change() {
 }
 
 function get() {
-  if (kind.includes(",") || kind === "events") {
+  if (kind.includes(",") || kind === "events" || kind === "nodes") {
     const isWanted = (object) => kind.includes(object.kind.toLowerCase().replace(/y$/, "ie"));
     return print({ items: cluster.objects.filter(isWanted) });
   }
@@ -52,6 +52,10 @@ function get() {
     return ["load", "default"].includes(name)
       ? print({ metadata: { name, labels: cluster.labels } })
       : notFound("namespaces", name);
+  if (kind === "persistentvolumeclaim") {
+    const claim = cluster.objects.find((each) => each.kind === "PersistentVolumeClaim" && each.metadata.name === name);
+    return claim ? print(claim) : notFound("persistentvolumeclaims", name);
+  }
   if (!(name in cluster.secrets)) return notFound("secrets", name);
   const texts = typeof cluster.secrets[name] === "string" ? { tokens: cluster.secrets[name] } : cluster.secrets[name];
   return print({
@@ -90,6 +94,7 @@ else if (cluster.hangs) {
   console.error(cluster.hangs);
   setInterval(() => {}, 1000);
 } else if (command === "get") get();
+else if (command === "api-versions") console.log(["apps/v1", ...(cluster.apiVersions ?? []), "v1"].join("\n"));
 else if (command === "logs") console.log(cluster.log);
 else if (command !== "port-forward") change();
 else forward(kind.slice("pod/".length));

@@ -75,6 +75,10 @@ describe("finding the swarm", { concurrency: 2 }, () => {
     assert.deepEqual([...new Set(inCluster.map(({ args }) => args[0]))], ["--context=prod"]);
   });
 
+  it("asks the pod that the address names", async () => {
+    assert.match(await clusterOf().output(["status", "--to", "k8s://load/b"]), /^\* b /m);
+  });
+
   it("uses the service account inside a pod", async () => {
     const cluster = clusterOf(undefined, { config: { contexts: null } });
     assert.match(await cluster.output(["status", ...TO], { KUBERNETES_SERVICE_HOST: "127.0.0.1" }), /^\* a /m);

@@ -1,0 +1,42 @@
+// Asks the swarm of `up` for its active runs, and stops them.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Call, fetchRuns, fetchSummary, type RunEntry } from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
+import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
+import type { KubeObject } from "./objects.ts";
+
+/** A stopped run still finishes its iterations and runs its teardown. A longer wait would only delay a forced removal. */
+const END_WITHIN_MS = 100_000;
+const POLL_MS = 500;
+/** A command that follows a run asks for its summary every one to five seconds. */
+const FOLLOWER_MS = 5000;
+
+/** `own` are the objects that `up` has made. @throws LoadswarmError if no agent responds */
+export async function activeRuns(client: FailoverClient, own: readonly KubeObject[]): Promise<RunEntry[]> {
+  const pods = own.filter(({ kind }) => kind === "Pod").map((pod) => agentPodOf(pod as unknown as PodObject));
+  if (!pods.some(({ whyNotReady }) => whyNotReady === null)) return [];
+  const runs = await fetchRuns((request) => client.call(request)).catch((error: unknown) => {
+    if (!(error instanceof LoadswarmError)) throw error;
+    const hint = "Nothing was changed. Give --force to go on all the same.";
+    throw new LoadswarmError(error.code, `no agent says whether a run is active: ${error.message}`, hint, error);
+  });
+  return runs.filter(({ state }) => state === "scheduled" || state === "running");
+}
+
+/** Resolves when the commands that follow the runs have had time to fetch the final summaries. @throws LoadswarmError */
+export async function stopRuns(client: FailoverClient, runs: readonly RunEntry[], signal: AbortSignal): Promise<void> {
+  const caller = (request: Call) => client.call(request);
+  await caller({ method: "POST", path: "/api/v1/stop" });
+  const sinceMs = performance.now();
+  for (const { run } of runs) {
+    while (!hasEnded(await fetchSummary(caller, run))) {
+      if (performance.now() - sinceMs > END_WITHIN_MS)
+        throw new LoadswarmError("UNREACHABLE", `run ${run} has not ended within ${END_WITHIN_MS / 1000} s`, "");
+      await sleep(POLL_MS, undefined, { signal });
+    }
+  }
+  await sleep(FOLLOWER_MS, undefined, { signal });
+}

@@ -1,0 +1,74 @@
+// Says what `up` will change in a swarm that exists, and which of those changes an active run would not survive.
+
+import { formatDuration } from "../../plan/syntax/units.ts";
+import { CHECKSUM, type KubeObject, nameOf } from "./objects.ts";
+import { imageOf, type Settings } from "./settings.ts";
+
+const listed = (items: readonly string[]): string => items.join(",");
+
+/** Each function returns a setting as its flag takes it. */
+const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
+  image: imageOf,
+  agents: ({ replicas }) => String(replicas),
+  cpu: ({ millicores }) => String(millicores / 1000),
+  memory: ({ memoryMiB }) => `${memoryMiB}MiB`,
+  "allow-target": ({ allowTargets }) => listed(allowTargets),
+  "remote-write-url": ({ remoteWriteUrl }) => remoteWriteUrl,
+  "remote-write-interval": ({ intervalMs }) => (intervalMs === undefined ? "" : formatDuration(intervalMs)),
+  "remote-write-histograms": ({ histograms = "" }) => histograms,
+  "metrics-detail": ({ detail = "" }) => detail,
+  locust: ({ hasLocust }) => String(hasLocust),
+  "pull-secret": ({ pullSecret }) => pullSecret,
+  toleration: ({ tolerations }) => listed(tolerations),
+  "node-selector": ({ nodeSelector }) => listed(nodeSelector),
+  "history-claim": ({ historyClaim }) => historyClaim,
+  zone: ({ zone }) => zone,
+  mesh: ({ mesh }) => mesh,
+  "mesh-from": ({ meshFrom }) => listed(meshFrom),
+  join: ({ join }) => listed(join),
+};
+
+export interface Change {
+  readonly before: Settings;
+  readonly after: Settings;
+  /** These are the objects that `up` has made, with their pods. */
+  readonly own: readonly KubeObject[];
+  readonly wanted: readonly KubeObject[];
+}
+
+/** Returns a line for each setting that changes, and one about the pods. */
+export function changeLines(change: Change): string[] {
+  const lines = Object.entries(FLAGS).flatMap(([flag, textOf]) => {
+    const from = textOf(change.before);
+    const to = textOf(change.after);
+    return from === to ? [] : [`--${flag} changes from ${from || "none"} to ${to || "none"}`];
+  });
+  if (replacesPods(change)) return [...lines, "all pods are replaced, a tenth at a time"];
+  return lines.length === 0 ? ["no setting changes"] : [...lines, "no pod is replaced"];
+}
+
+/** Returns why a run would lose load through the change, or null if it would go on. */
+export function harmOf(change: Change): string | null {
+  const { before, after, own } = change;
+  const dropped = (key: "allowTargets" | "tolerations" | "meshFrom") =>
+    before[key].filter((item) => !after[key].includes(item));
+  if (dropped("allowTargets").length > 0)
+    return `the agents could no longer load ${dropped("allowTargets").join(", ")}, because --allow-target replaces the list`;
+  if (before.hasLocust && !after.hasLocust) return "the agents could no longer run locustfiles";
+  if (before.zone !== after.zone) return "the agents would leave their zone";
+  const admitsFewer = after.meshFrom.length > 0 && (before.meshFrom.length === 0 || dropped("meshFrom").length > 0);
+  if (before.mesh !== "closed" && (before.mesh !== after.mesh || admitsFewer))
+    return "the agents could lose their links to other sites";
+  const movesNodes = listed(before.nodeSelector) !== listed(after.nodeSelector) || dropped("tolerations").length > 0;
+  if (after.isDaemonSet && movesNodes) return "all agents on nodes that no longer match could end at once";
+  const pods = own.filter(({ kind, metadata }) => kind === "Pod" && !metadata["deletionTimestamp"]);
+  return pods.length === 1 && replacesPods(change) ? "the only agent would end before its successor starts" : null;
+}
+
+function replacesPods({ before, after, own, wanted }: Change): boolean {
+  const checksumOf = (object?: KubeObject) => object?.["spec"]?.template?.metadata.annotations[CHECKSUM];
+  const differs = (object: KubeObject) =>
+    checksumOf(object) !== checksumOf(own.find((each) => nameOf(each) === nameOf(object)));
+  // `kubectl set image` leaves the checksum as it is.
+  return imageOf(before) !== imageOf(after) || wanted.some(differs);
+}

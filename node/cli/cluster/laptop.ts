@@ -1,0 +1,19 @@
+// Recognises the clusters that run on the user's own machine, by the names that their tools give to the context.
+
+import { shellWord } from "../../client/command-text.ts";
+import type { Place } from "../../client/kubernetes/failures.ts";
+
+/** Three such agents fit on two cores, beside the one that Kubernetes reserves for itself. Each may use a whole core. */
+export const LAPTOP_SIZE = { millicores: 250, memoryMiB: 768 };
+
+export function isOnLaptop({ context }: Place): boolean {
+  return /^(kind-.+|k3d-.+|minikube|docker-desktop)$/.test(context ?? "");
+}
+
+/** Returns the command that copies an image from Docker to the nodes. Docker Desktop needs none. */
+export function loadImageText({ context }: Place, image: string): string | null {
+  if (context === "minikube") return `minikube image load ${image}`;
+  const [, tool, name = ""] = /^(kind|k3d)-(.+)$/.exec(context ?? "") ?? [];
+  if (tool === "kind") return `kind load docker-image ${image} --name ${shellWord(name)}`;
+  return tool === "k3d" ? `k3d image import ${image} --cluster ${shellWord(name)}` : null;
+}

@@ -1,0 +1,56 @@
+// Names the nodes that should run an agent and do not, each with its reason.
+
+import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
+import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
+import { isDown, isSelected, readNodes, taintAgainst } from "./nodes.ts";
+import { type KubeObject, nameOf } from "./objects.ts";
+import { type Observed, problemOfPod } from "./pod-problems.ts";
+
+/** More would push the result off the screen. Reasons that quote a pod's name differ for each pod. */
+const MAX_REASONS = 10;
+const MAX_NAMES = 20;
+
+/** `agents` are the pods that have joined the swarm. Resolves to one line for each reason. */
+export async function missingAgents(
+  kubectl: Kubectl,
+  observed: Observed,
+  agents: readonly KubeObject[],
+): Promise<string[]> {
+  const nodes = await readNodes(kubectl);
+  const reasons = new Map<string, string>();
+  for (const pod of observed.pods.filter((each) => !agents.includes(each)))
+    reasons.set(nodeOf(pod) ?? nameOf(pod), reasonOf(pod, observed));
+  const template = observed.workloads.find(({ kind }) => kind === "DaemonSet")?.["spec"].template.spec;
+  const withAgent = new Set(agents.map(nodeOf));
+  for (const node of nodes) {
+    const { name } = node.metadata;
+    const lacksAgent = template !== undefined && isSelected(node, template) && !withAgent.has(name);
+    const taint = lacksAgent ? taintAgainst(node, template) : null;
+    if (isDown(node) && (lacksAgent || reasons.has(name))) reasons.set(name, "the node is not ready");
+    else if (taint !== null) reasons.set(name, `the node has a taint, which needs --toleration ${taint}`);
+    else if (lacksAgent) reasons.getOrInsert(name, "the node has no pod yet");
+  }
+  const lines = Array.from(
+    Map.groupBy([...reasons.keys()].sort(), (name) => reasons.get(name)),
+    ([reason, names]) => `${firstOf(names, MAX_NAMES).join(", ")}: ${reason}`,
+  );
+  return firstOf(lines, MAX_REASONS);
+}
+
+function firstOf(texts: readonly string[], max: number): string[] {
+  return texts.length > max ? [...texts.slice(0, max), `and ${texts.length - max} more`] : [...texts];
+}
+
+/** A DaemonSet's pod names its node in an affinity until it is scheduled. */
+function nodeOf({ spec }: KubeObject): string | undefined {
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  return spec.nodeName ?? terms?.[0]?.matchFields?.[0]?.values[0];
+}
+
+function reasonOf(pod: KubeObject, observed: Observed): string {
+  const { whyNotReady } = agentPodOf(pod as unknown as PodObject);
+  if (whyNotReady === null)
+    return observed.current.includes(pod) ? "its agent has not joined the swarm" : "its pod has not been replaced yet";
+  const state = whyNotReady === "ContainerCreating" ? "still pulling the image or starting" : whyNotReady;
+  return problemOfPod(pod, observed)?.text ?? `its pod is ${state}`;
+}

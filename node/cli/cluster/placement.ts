@@ -1,0 +1,57 @@
+// Checks and applies the settings that choose the nodes of the agents.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import type { Invocation } from "../invocation.ts";
+import type { Fields } from "./objects.ts";
+
+export interface Placement {
+  /** Each is KEY[=VALUE]:EFFECT, as `kubectl taint` writes it. */
+  readonly tolerations: readonly string[];
+  /** Each is KEY=VALUE. If there is none, a DaemonSet needs the label of the manifests, and a Deployment none. */
+  readonly nodeSelector: readonly string[];
+}
+
+/** Kubernetes has this syntax for labels and taints. A key may have a DNS name and a slash before its name. */
+const NAME = String.raw`[A-Za-z\d](?:[\w.-]{0,61}[A-Za-z\d])?`;
+const DNS_LABEL = String.raw`[a-z\d](?:[a-z\d-]*[a-z\d])?`;
+const KEY = String.raw`(?:(?=[^/]{1,253}/)${DNS_LABEL}(?:\.${DNS_LABEL})*/)?${NAME}`;
+const TOLERATION = new RegExp(`^(${KEY})(?:=(${NAME}|))?:(NoSchedule|PreferNoSchedule|NoExecute)$`);
+const LABEL = new RegExp(`^(${KEY})=(${NAME}|)$`);
+
+/** Returns the settings that the flags change. @throws LoadswarmError USAGE */
+export function givenPlacement(values: Invocation<"up">["values"]): Partial<Placement> {
+  const { toleration: tolerations, "node-selector": nodeSelector } = values;
+  for (const text of tolerations ?? []) tolerationOf(text);
+  selectorOf(nodeSelector ?? []);
+  return { ...(tolerations !== null && { tolerations }), ...(nodeSelector !== null && { nodeSelector }) };
+}
+
+/** Returns the fields of a pod that the settings change. */
+export function placed(pod: Fields, { tolerations, nodeSelector }: Placement): Fields {
+  return {
+    tolerations: [...pod["tolerations"], ...tolerations.map(tolerationOf)],
+    ...(nodeSelector.length > 0 && { nodeSelector: selectorOf(nodeSelector) }),
+  };
+}
+
+function tolerationOf(text: string): Fields {
+  const [, key, value, effect] = TOLERATION.exec(text) ?? [];
+  if (key !== undefined)
+    return value === undefined ? { key, operator: "Exists", effect } : { key, operator: "Equal", value, effect };
+  const hint = "Write it as the taint is written, with NoSchedule, PreferNoSchedule or NoExecute: spot=true:NoSchedule";
+  throw new LoadswarmError("USAGE", `--toleration ${JSON.stringify(text)} is not KEY[=VALUE]:EFFECT`, hint);
+}
+
+function selectorOf(labels: readonly string[]): Record<string, string> {
+  const selector = new Map<string, string>();
+  for (const text of labels) {
+    const [, key, value = ""] = LABEL.exec(text) ?? [];
+    if (key === undefined) {
+      const message = `--node-selector ${JSON.stringify(text)} is not KEY=VALUE`;
+      throw new LoadswarmError("USAGE", message, "Give a label of the nodes, such as agentpool=load.");
+    }
+    if (selector.getOrInsert(key, value) !== value)
+      throw new LoadswarmError("USAGE", `--node-selector has two values for ${key}`, "A node must have all labels.");
+  }
+  return Object.fromEntries(selector);
+}
