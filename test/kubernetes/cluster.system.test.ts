@@ -9,11 +9,22 @@ import { twice } from "../chaos/figures.ts";
 import { ROOT } from "../conventions/repository.ts";
 import { VERSION } from "../docs/version.ts";
 import { RELEASED_COMMIT } from "../support/released-version.ts";
+import { busyScaling } from "./cluster/busy-scaling.ts";
 import { REGISTRY } from "./cluster/cluster.ts";
 import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
 import { bed, group, inCluster, step } from "./cluster/steps.ts";
 import { type Agent, assertExact, RATE, TARGET } from "./cluster/testbed.ts";
-import { access, firstRuns, jobs, otherSite, removal, scaling, startJob, verdictOf } from "./cluster/up-steps.ts";
+import {
+  access,
+  firstRuns,
+  jobs,
+  otherSite,
+  removal,
+  restarts,
+  scaling,
+  startJob,
+  verdictOf,
+} from "./cluster/up-steps.ts";
 import { LOCUSTFILE, scriptOf } from "./cluster/users-files.ts";
 
 const ONE_CORE = { 15: "1" };
@@ -50,8 +61,8 @@ const KUSTOMIZE: Installer = {
 
 const HELM_INSTALL = "helm install loadswarm k8s/chart -n loadswarm -f values.yaml";
 const HELM: Installer = {
-  installRelease() {
-    bed.write("values.yaml", blockBelow("With Helm", ONE_CORE));
+  async installRelease() {
+    await bed.cluster.run(blockBelow("With Helm", ONE_CORE));
     return bed.cluster.run(`${documented(HELM_INSTALL, { "k8s/": "released/k8s/" })} --set image.tag=${RELEASED_TAG}`);
   },
   upgrade: () => bed.type("helm upgrade loadswarm k8s/chart -n loadswarm -f values.yaml --force-conflicts"),
@@ -104,6 +115,14 @@ function upgrade(installer: Installer): void {
     const agents = await bed.agents(2);
     for (const output of await Promise.all([bed.type(STATUS), bed.type(STATUS_IN_POD, { POD: agents[0]!.name })]))
       for (const { name } of agents) assert.ok(output.includes(name), output);
+  });
+}
+
+function firstScript(): void {
+  step("runs a k6 script with the manual's first values", async () => {
+    bed.write("script.js", scriptOf("first", "1s"));
+    await bed.type("loadswarm k6 run script.js --to k8s://loadswarm");
+    assert.equal(bed.target.hits("first").length, RATE);
   });
 }
 
@@ -160,7 +179,7 @@ function changesOfValues(): void {
 
   step("runs a k6 script from a ConfigMap once, and then a Job", async () => {
     await HELM.uninstall();
-    await bed.cluster.run(blockAfter("A swarm from the chart takes Jobs"));
+    await bed.cluster.run(blockAfter("A swarm from .the chart"));
     bed.write("script.js", scriptOf("script", "3s"));
     const script = `--set-file script.source=script.js --set script.env.TARGET=${TARGET}`;
     // A release has the chart as an archive.
@@ -260,6 +279,8 @@ inCluster(() => {
     firstRuns();
     access();
     scaling();
+    busyScaling();
+    restarts();
     jobs();
     removal();
   });
@@ -273,6 +294,7 @@ inCluster(() => {
 
   group("with the chart", () => {
     upgrade(HELM);
+    firstScript();
     changesOfPods();
     changesOfValues();
     uninstall(HELM);

@@ -111,6 +111,34 @@ export function scaling(): void {
   });
 }
 
+export function restarts(): void {
+  step("resumes a run after two of three containers are killed", async () => {
+    const agents = await bed.agents(3);
+    const killed = agents.slice(1).map(({ name }) => name);
+    const kill = async () => {
+      // An agent is the first process of its container, so only a signal from outside can kill it. This shell sees the
+      // processes of the cluster and no others.
+      const patterns = killed.map((name) => `-e LOADSWARM_NAME=${name}`).join(" ");
+      await bed.cluster.run(`kill -9 $(grep -lszx ${patterns} /proc/[0-9]*/environ | cut -d/ -f3)`);
+      // Requests that the killed agents had sent must not pass for those of the restarted ones.
+      await bed.cluster.until("both containers have restarted", async () => {
+        const pods = await bed.cluster.list("pods -n loadswarm -l loadswarm.io/agent");
+        return pods.filter(({ status }) => status.containerStatuses[0].restartCount === 1).length === 2;
+      });
+      return agents;
+    };
+    const { code, stdout, summary, hits } = await bed.during(agents, kill, true);
+    assert.deepEqual([code, summary.agents.lost, twice(hits, 0, Infinity)], [111, 2, 0], stdout);
+    assert.deepEqual(summary.agents.unreported?.map(({ agent }) => agent).sort(), killed.toSorted());
+    await kubectl(`wait --for=condition=Ready --timeout=60s pod/${killed[0]}`);
+    const status = await bed.cluster.run(`loadswarm status --to k8s://loadswarm/${killed[0]}`);
+    assert.match(status, new RegExp(`^\\* ${killed[0]} `, "m"));
+    // The later steps expect pods that have never restarted.
+    await kubectl(`delete pod ${killed.join(" ")}`);
+    await bed.agents(3);
+  });
+}
+
 const [CREATE, ...VERDICT] = blockBelow("Tests as Jobs").trim().split("\n") as [string, ...string[]];
 
 export const startJob = (args: string) => bed.cluster.run(CREATE.replace("script.js", args));
