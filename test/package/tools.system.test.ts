@@ -39,7 +39,9 @@ const KINDS = {
     return [write("plan.json", { name: "plan", target, scenarios: { load } })];
   },
   k6(url) {
-    const script = `import http from "k6/http";
+    // The last release lacks this extension, but can run a script whose scenarios do not use it.
+    const script = `import http from "k6/http"; import faker from "k6/x/faker";
+      export const unused = () => faker.person.email();
       export const options = { vus: 6, iterations: 30 };
       export default () => { http.get("${url}/k6"); };`;
     return [write("script.js", script)];
@@ -128,4 +130,17 @@ describe("two agents of the installed package and one of the last release", { sk
       assert.equal(agents.reported, 3);
       assert.ok(sentByElder > 0 && sentByElder < REQUESTS, `the released agent sent ${sentByElder}`);
     });
+
+  it("refuse k6's extensions, which three agents of this release run", async () => {
+    await using target = await startTarget((_request, response) => response.end("data: hi\n\n"));
+    const script = `import http from "k6/http"; import sse from "k6/x/sse"; import faker from "k6/x/faker";
+      const load = { executor: "per-vu-iterations", vus: 6 };
+      export const options = { scenarios: { load, other: load }, thresholds: { sse_event: ["count==6"] } };
+      export default () => sse.open("${target.url}/open", (client) =>
+        client.on("event", ({ data }) => http.query("${target.url}/" + data + faker.numbers.intRange(7, 7))));`;
+    const command = ["k6", "run", write("extensions.js", script), "--scenario", "load"];
+    await assert.rejects(loadswarm(...command, "--to", first.apiUrl), /k6\/x\/sse; upgrade elder/);
+    await loadswarm(...command, "--agents", "3");
+    assert.deepEqual(target.seen.toSorted(), [...Array(6).fill("/hi7"), ...Array(6).fill("/open")]);
+  });
 });
