@@ -51,6 +51,9 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --per-process N lets N agents share a process, if memory is short.
               --slower N slows time down N times, and --logs DIR keeps the logs and the summary.
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
+  dashboards  Measure the CPU time that Prometheus needs to load each dashboard, and exit with 1 if one needs too much.
+              --agents 200  --only run-overview,…  --histograms native,classic  --rounds 3
+              --panels lists the cost of each panel, and --from DIR takes the dashboards' JSON from that folder.
   start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
@@ -70,13 +73,16 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
   libraries: () => import("./libraries/compare.ts"),
+  dashboards: () => import("./dashboards/dashboards.ts"),
   swarm: () => import("./swarm/swarm.ts"),
 };
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  // The benchmark of the swarm reads its own options.
-  args: process.argv.slice(2).filter((arg, i) => process.argv[2] !== "swarm" || i === 0 || arg === "--help"),
+  // These two benchmarks read their own options.
+  args: process.argv
+    .slice(2)
+    .filter((arg, i) => !["swarm", "dashboards"].includes(process.argv[2]!) || i === 0 || arg === "--help"),
   options: {
     only: { type: "string" },
     tools: { type: "string" },

@@ -2,7 +2,7 @@
 
 /** Matches `histogram_quantile(Q, sum by(LABELS) (rate(NAME…)))`, in which `by` is optional. */
 const QUANTILE =
-  /histogram_quantile\(([\d.]+), sum(?: by\(([^)]*)\) )?\((rate|increase)\(([\w${}]+?)(\{\w+=[^()]*|\[[^()]*)\)\)\)/g;
+  /histogram_quantile\(([\d.]+), sum(?: by\(([^)]*)\) )?\((rate|increase)\(([\w${}]+?)((?:\{\w+=|\[)(?:[^()]|\(\))*)\)\)\)/g;
 
 /** Throws if a quantile has another form, because its panel would stay empty with classic histograms. */
 export function withClassicQuantiles(expr: string): string {

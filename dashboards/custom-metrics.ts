@@ -1,23 +1,24 @@
 // Defines the row of the run overview that shows a script's custom metrics, and the variables that choose them.
 
-import { queryVariable, type Row } from "./frame.ts";
+import type { Row } from "./frame.ts";
 import { latest, line, number } from "./panels.ts";
 import { F, percentiles, perSecond, total } from "./run-queries.ts";
+import { choice, queryVariable } from "./variables.ts";
 
-/** Each variable lists the run's metrics of one type, under the names that the script gave them. */
-export const customVariables = () =>
-  (
-    [
-      ["counter", "Counter", "_total"],
-      ["gauge", "Gauge", ""],
-      ["rate", "Rate", "_total"],
-      ["trend", "Trend", ""],
-    ] as const
-  ).map(([type, label, suffix]) =>
-    queryVariable(type, label, `label_values({__name__=~"loadswarm_${type}_.+",${F}}, __name__)`).regex(
-      `/^loadswarm_${type}_(.+)${suffix}$/`,
-    ),
+/** Returns a variable that lists the run's metrics of one type, under the names that the script gave them. */
+const metricVariable = (type: string, label: string, ending: string, suffix: string) =>
+  queryVariable(type, label, `label_values({__name__=~"loadswarm_${type}_.*${ending}",${F}}, __name__)`).regex(
+    `/^loadswarm_${type}_(.+?)${suffix}$/`,
   );
+
+export const customVariables = () => [
+  metricVariable("counter", "Counter", "_total", "_total"),
+  metricVariable("gauge", "Gauge", ".", ""),
+  metricVariable("rate", "Rate", "_total", "_total"),
+  // A classic histogram has three names. Only one is listed, because a native trend may end in _count or _sum itself.
+  choice("trend_ending", "last_over_time(loadswarm_event_loop_delay_seconds_count[$__range])", "_bucket", "."),
+  metricVariable("trend", "Trend", "${trend_ending}", "(?:_bucket)?"),
+];
 
 const COUNTER = "loadswarm_counter_${counter}_total";
 const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}}`);
@@ -27,7 +28,8 @@ const PASSED = `,result="pass"`;
 
 export const CUSTOM_METRICS: Row = {
   title: "Custom metrics",
-  firstId: 400,
+  id: 400,
+  isCollapsed: true,
   panels: [
     number(
       {

@@ -1,23 +1,28 @@
 // Defines the endurance dashboard, which shows leaks, drift and instability in runs that last for hours.
 
-import { dashboardOf, type Row, runVariable, textVariable } from "./frame.ts";
-import { latest, line, number, plannedRate } from "./panels.ts";
+import { dashboardOf, type Row } from "./frame.ts";
+import { latest, line, number, plannedRate, STALE_AFTER } from "./panels.ts";
+import { DURATION, F, REQUESTS } from "./run-queries.ts";
+import { latencyVariable, runVariable, textVariable, totalsVariable } from "./variables.ts";
 
-const F = `run_id="$run_id"`;
 /** The p99 and the iteration rate are each computed over one `$step` of the dashboard. */
-const p99 = `histogram_quantile(0.99, sum(rate(loadswarm_request_duration_seconds{${F}}[$step])))`;
-const rate = `sum(rate(loadswarm_iterations_total{${F}}[$step]))`;
+const p99 = `histogram_quantile(0.99, sum(rate(${DURATION}{${F}}[$step])))`;
+const rate = `sum(rate(\${totals}_iterations_total{${F}}[$step]))`;
+/** The planned rate and the shares are added up over the same pushes, so a crashed agent's part is not counted twice. */
+const MEAN_PLANNED = `sum(sum_over_time(\${totals}_target_rate{${F}}[$step])) / sum(sum_over_time(loadswarm_swarm_share_ratio[$step]) and on(instance) count_over_time(loadswarm_run_info{${F}}[$step]))`;
 /** Builds a query that has a value only if the run was active at the given offset. */
-const wasRunning = (offset: string) => `sum(last_over_time(loadswarm_target_rate{${F}}[15s] offset ${offset}))`;
+const wasRunning = (offset: string) =>
+  `sum(last_over_time(\${totals}_target_rate{${F}}[${STALE_AFTER}] offset ${offset}))`;
 /**
  * Restricts a query to steps that lie entirely within the run. The first and last steps are partial, so they would
  * always appear to fall short of the planned rate.
  */
-const whole = (expr: string) => `(${expr}) and ${wasRunning("$step")} and ${wasRunning("-15s")}`;
+const whole = (expr: string) => `(${expr}) and ${wasRunning("$step")} and ${wasRunning(`-${STALE_AFTER}`)}`;
 const over = (fn: string, expr: string) => `${fn}((${expr})[$window:$step])`;
 
 const TARGET: Row = {
   title: "The target",
+  id: 1,
   panels: [
     line(
       {
@@ -44,7 +49,7 @@ const TARGET: Row = {
         limits: [[0.01, "red"]],
       },
       {
-        expr: `(sum(rate(loadswarm_requests_total{${F},outcome="fail"}[$step])) or vector(0)) / sum(rate(loadswarm_requests_total{${F}}[$step]))`,
+        expr: `(sum(rate(${REQUESTS}{${F},outcome="fail"}[$step])) or vector(0)) / sum(rate(${REQUESTS}{${F}}[$step]))`,
         legend: "failed",
       },
     ),
@@ -62,6 +67,7 @@ const TARGET: Row = {
 
 const OFFERED: Row = {
   title: "The load",
+  id: 6,
   panels: [
     line(
       {
@@ -85,7 +91,7 @@ const OFFERED: Row = {
           [10, "red"],
         ],
       },
-      `sum_over_time((${whole(`avg_over_time((${plannedRate(F)})[$step:5s]) > bool 1.02 * ${rate}`)})[$__range:$step])`,
+      `sum_over_time((${whole(`${MEAN_PLANNED} > bool 1.02 * ${rate}`)})[$__range:$step])`,
     ),
     number(
       {
@@ -104,6 +110,7 @@ const OFFERED: Row = {
 
 const SWARM: Row = {
   title: "The swarm",
+  id: 10,
   panels: [
     line(
       {
@@ -129,7 +136,7 @@ const SWARM: Row = {
       { expr: `max(increase(loadswarm_swarm_resplits_total[$step]))`, legend: "changes" },
     ),
     line(
-      { title: "Agents", description: "Agents that pushed metrics in the last 15 seconds.", unit: "short" },
+      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "short" },
       { expr: `count(${latest("loadswarm_agent_info")})`, legend: "agents" },
     ),
   ],
@@ -141,10 +148,15 @@ export const endurance = () =>
     title: "Loadswarm / Endurance",
     description: "A run of hours or days. Each value covers one step, and trends cover the preceding window.",
     from: "now-12h",
+    refresh: "5m",
+    minStep: "$step",
     variables: [
       runVariable("run_id", "Run"),
+      totalsVariable(F),
+      latencyVariable(F),
       textVariable("window", "Window", "1h"),
-      textVariable("step", "Step", "1m"),
+      // A step holds four pushes even at an interval of 30 s.
+      textVariable("step", "Step", "2m"),
     ],
     rows: [TARGET, OFFERED, SWARM],
   });

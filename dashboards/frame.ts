@@ -8,22 +8,22 @@ import {
   DashboardCursorSync,
   DatasourceVariableBuilder,
   type Panel,
-  QueryVariableBuilder,
   RowBuilder,
-  TextBoxVariableBuilder,
-  VariableRefresh,
-  VariableSort,
+  VariableHide,
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { DataqueryBuilder } from "@grafana/grafana-foundation-sdk/prometheus";
-import { DATASOURCE } from "./panels.ts";
+import { DATASOURCE, PUSH_INTERVAL, W } from "./panels.ts";
+import { intervalVariables, type Variable } from "./variables.ts";
 
 export interface Row {
   readonly title: string;
   /**
-   * A row that is added between released ones numbers itself and its panels from this id, so that links to the released
-   * panels keep working.
+   * The row has this id, and its panels count on from it, unless they have their own. Links refer to panels by id, so
+   * a released panel keeps its id when it moves.
    */
-  readonly firstId?: number;
+  readonly id: number;
+  /** Grafana runs the queries of a collapsed row only when the user opens it. */
+  readonly isCollapsed?: boolean;
   readonly panels: readonly Builder<Panel>[];
 }
 
@@ -33,31 +33,14 @@ export interface Description {
   readonly title: string;
   readonly description: string;
   readonly from: string;
+  /** Grafana cancels the running queries at each refresh, so this must be well above the time that they take. */
+  readonly refresh: string;
+  /** The step of graphs and marks is at least this long. The default is the push interval. */
+  readonly minStep?: string;
+  /** A graph of a histogram has about this many points, because each costs as much as dozens of a counter's. */
+  readonly histogramPoints?: number;
   readonly variables: readonly Variable[];
   readonly rows: readonly Row[];
-}
-
-type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
-
-/** Returns a variable whose choices are the results of a query over the selected time range. */
-export function queryVariable(name: string, label: string, query: string, refId = name): QueryVariableBuilder {
-  return new QueryVariableBuilder(name)
-    .label(label)
-    .datasource(DATASOURCE)
-    .query({ query, refId })
-    .refresh(VariableRefresh.OnTimeRangeChanged)
-    .sort(VariableSort.AlphabeticalAsc);
-}
-
-/** Returns a variable for choosing a run by id. */
-export function runVariable(name: string, label: string): QueryVariableBuilder {
-  return queryVariable(name, label, "label_values(loadswarm_run_info, run_id)", "runs").sort(
-    VariableSort.AlphabeticalDesc,
-  );
-}
-
-export function textVariable(name: string, label: string, value: string): TextBoxVariableBuilder {
-  return new TextBoxVariableBuilder(name).label(label).defaultValue(value);
 }
 
 /** Each agent counts the membership events that it sees, so an event is marked if any agent saw it. */
@@ -85,7 +68,7 @@ const ANNOTATIONS: readonly (readonly [
 
 /** Builds a dashboard. It is read-only because edits made in Grafana would be lost when the JSON is regenerated. */
 export function dashboardOf(description: Description): Dashboard {
-  const { uid, title, from, variables, rows } = description;
+  const { uid, title, from, refresh, minStep = PUSH_INTERVAL, variables, rows } = description;
   const builder = new DashboardBuilder(title)
     .uid(uid)
     .description(description.description)
@@ -94,12 +77,12 @@ export function dashboardOf(description: Description): Dashboard {
     .tooltip(DashboardCursorSync.Crosshair)
     .time({ from, to: "now" })
     .timezone("browser")
-    .refresh("5s")
+    .refresh(refresh)
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"));
-  for (const variable of variables) builder.withVariable(variable);
+  for (const variable of [...intervalVariables(), ...variables]) builder.withVariable(variable);
   for (const [name, colour, events, aggregate] of ANNOTATIONS) {
-    const expr = aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}[15s])`);
-    const target = new DataqueryBuilder().expr(expr).refId("events").range();
+    const expr = aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}${W})`);
+    const target = new DataqueryBuilder().expr(expr).refId("events").interval(minStep).range();
     builder.annotation(
       new AnnotationQueryBuilder()
         .name(name)
@@ -108,22 +91,33 @@ export function dashboardOf(description: Description): Dashboard {
         .iconColor(colour)
         .target(target)
         .expr(expr)
-        .step("5s")
+        .step(minStep)
         .titleFormat("{{event}}"),
     );
   }
-  for (const { title, panels } of rows) {
-    builder.withRow(new RowBuilder(title));
-    for (const panel of panels) builder.withPanel(panel);
+  for (const { title, id, isCollapsed, panels } of rows) {
+    const row = new RowBuilder(title).id(id);
+    let lastId = id;
+    const finished = panels.map((one): Builder<Panel> => {
+      const panel = one.build();
+      lastId = panel.id ?? lastId + 1;
+      const built = withSteps({ ...panel, id: lastId }, minStep, description.histogramPoints);
+      return { build: () => built };
+    });
+    if (isCollapsed) for (const panel of finished) row.withPanel(panel);
+    builder.withRow(row);
+    if (!isCollapsed) for (const panel of finished) builder.withPanel(panel);
   }
-  return numbered(builder.build(), rows);
+  const dashboard = builder.build();
+  // A link must not fix a hidden variable, whose value depends on the data.
+  for (const variable of dashboard.templating.list ?? [])
+    if (variable.hide === VariableHide.HideVariable) variable.skipUrlSync = true;
+  return dashboard;
 }
 
-/** Assigns panel ids, which the SDK omits but links and annotations need. */
-function numbered(dashboard: Dashboard, rows: readonly Row[]): Dashboard {
-  let next = 1;
-  const ids = rows.flatMap(({ firstId, panels }) =>
-    Array.from({ length: 1 + panels.length }, (_, i) => (firstId === undefined ? next++ : firstId + i)),
-  );
-  return { ...dashboard, panels: (dashboard.panels ?? []).map((panel, i) => ({ ...panel, id: ids[i]! })) };
+/** Grafana takes `$__rate_interval` from the interval of each query, and ignores that of the panel for it. */
+function withSteps(panel: Panel, interval: string, histogramPoints: number | undefined): Panel {
+  const targets = (panel.targets ?? []).map((target) => ({ ...target, interval }));
+  const isHistogram = targets.some((target) => "expr" in target && /_bucket\b/.test(String(target.expr)));
+  return { ...panel, targets, ...(isHistogram && histogramPoints !== undefined && { maxDataPoints: histogramPoints }) };
 }

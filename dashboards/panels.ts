@@ -13,26 +13,36 @@ import { withClassicQuantiles } from "./classic-histograms.ts";
 /** Refers to the Prometheus data source that the user selects at the top of the dashboard. */
 export const DATASOURCE = { type: "prometheus", uid: "${datasource}" };
 
-/**
- * The query interval equals the push interval. With Grafana's default, rates would span a minute and hide short
- * problems.
- */
-const INTERVAL = "5s";
+/** Hidden variables follow the agents' push interval (variables.ts). With Grafana's default, rates would span a minute. */
+export const PUSH_INTERVAL = "${push_seconds}s";
+export const STALE_AFTER = "${stale_seconds}s";
 
-/** Grafana widens this rate window to suit the zoom level. */
+/** This rate window spans four pushes, and Grafana widens it to suit the zoom level. */
 export const W = "[$__rate_interval]";
+/** This window covers the selected time range, and is the same at every step of a graph. */
+export const WHOLE_RANGE = "[$__range] @ end()";
 
-/** Queries a gauge so that a crashed agent's value disappears after 15 s instead of five minutes. */
-export const latest = (selector: string): string => `last_over_time(${selector}[15s])`;
+/** Queries a gauge so that a crashed agent's value disappears after three pushes instead of five minutes. */
+export const latest = (selector: string): string => `last_over_time(${selector}[${STALE_AFTER}])`;
+
+/** Queries the ten lines of `expr` that rank highest over the time range. `topk` alone would choose anew at each step. */
+export const topTen = (expr: string, rank: string): string => `(${expr}) and topk(10, ${rank})`;
+
+/** Queries the ten lines whose rate is highest over the time range. `of` builds the query for a window. */
+export const topRates = (of: (window: string) => string): string => topTen(of(W), of(WHOLE_RANGE));
+
+/** Queries a gauge of the ten agents at which it has had the highest peaks. */
+export const topGauges = (selector: string): string =>
+  topTen(`max by(instance) (${latest(selector)})`, `max by(instance) (max_over_time(${selector}${WHOLE_RANGE}))`);
 
 /**
- * Queries the planned rate of a run, summed over its agents. A crashed agent's part stays visible for 15 s after other
+ * Queries the planned rate of a run, summed over its agents. A crashed agent's part stays visible for three pushes after other
  * agents have taken it over, and dividing by the sum of all shares cancels that double count. An agent that has left
  * reports a share of zero, so its last rate is left out.
  */
 export function plannedRate(run: string): string {
   const share = latest("loadswarm_swarm_share_ratio");
-  const rates = `${latest(`loadswarm_target_rate{${run}}`)} unless on(instance) (${share} == 0)`;
+  const rates = `${latest(`\${totals}_target_rate{${run}}`)} unless on(instance) (${share} == 0)`;
   return `sum(${rates}) / (sum(${share} and on(instance) ${latest(`loadswarm_run_info{${run}}`)}) > 0)`;
 }
 
@@ -43,6 +53,8 @@ export interface Query {
 }
 
 export interface PanelOptions {
+  /** A panel that has moved to another row keeps its id with this. */
+  readonly id?: number;
   readonly title: string;
   /** The description tells a new user what the panel shows and what a bad value means. */
   readonly description: string;
@@ -134,6 +146,7 @@ interface AnyPanelBuilder extends Builder<Panel> {
   span(width: number): this;
   height(height: number): this;
   datasource(datasource: common.DataSourceRef): this;
+  id(id: number): this;
   interval(interval: string): this;
   decimals(decimals: number): this;
   max(max: number): this;
@@ -147,7 +160,7 @@ function setUp<P extends AnyPanelBuilder>(
   queries: readonly Query[],
   isInstant: boolean,
 ): P {
-  const { title, description, unit, width = 12, height = 8, limits, decimals, max } = options;
+  const { id, title, description, unit, width = 12, height = 8, limits = [], decimals, max } = options;
   panel
     .title(title)
     .description(description)
@@ -155,15 +168,13 @@ function setUp<P extends AnyPanelBuilder>(
     .span(width)
     .height(height)
     .datasource(DATASOURCE)
-    .interval(INTERVAL);
+    .interval("5s");
+  if (id !== undefined) panel.id(id);
   if (decimals !== undefined) panel.decimals(decimals);
   if (max !== undefined) panel.max(max);
-  if (limits !== undefined) {
-    const steps = limits.map(([value, color]) => ({ value, color }));
-    panel.thresholds(
-      new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps([{ value: null, color: "green" }, ...steps]),
-    );
-  }
+  // A panel without thresholds would get Grafana's default, which is red from 80 upwards.
+  const steps = [{ value: null, color: "green" }, ...limits.map(([value, color]) => ({ value, color }))];
+  panel.thresholds(new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(steps));
   queries.forEach(({ expr, legend }, i) => {
     const target = new prometheus.DataqueryBuilder()
       .expr(withClassicQuantiles(expr))

@@ -1,8 +1,9 @@
 // Defines the protocols dashboard, which shows one run's messages, streams and calls in protocols other than HTTP.
 
-import { dashboardOf, type Row, runVariable } from "./frame.ts";
+import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, rows } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
+import { runVariable } from "./variables.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
 const DURATION = "loadswarm_operation_duration_seconds";
@@ -16,6 +17,7 @@ const trend = (metric: string) => percentiles(`loadswarm_trend_${metric}`);
 
 const ALL: Row = {
   title: "All protocols other than HTTP",
+  id: 1,
   panels: [
     line(
       {
@@ -66,6 +68,7 @@ const UNDELIVERED = ["missing", "duplicated", "unobserved"];
 
 const BROKERS: Row = {
   title: "Brokers: MQTT, NATS, AMQP and Kafka",
+  id: 6,
   panels: [
     line(
       {
@@ -109,6 +112,7 @@ const BROKERS: Row = {
 
 const WEBSOCKET: Row = {
   title: "WebSocket",
+  id: 11,
   panels: [
     line(
       { title: "WebSocket messages", description: "k6's ws_msgs_sent and ws_msgs_received per second.", unit: "mps" },
@@ -140,6 +144,7 @@ const WEBSOCKET: Row = {
 
 const SSE: Row = {
   title: "Server-sent events",
+  id: 16,
   panels: [
     line(
       { title: "Events", description: "Events received per second (sse_events).", unit: "mps", width: 8 },
@@ -168,6 +173,7 @@ const SSE: Row = {
 
 const GRPC_CALLS: Row = {
   title: "gRPC",
+  id: 20,
   panels: [
     line(
       {
@@ -201,6 +207,8 @@ export const protocols = () =>
     title: "Loadswarm / Protocols",
     description: "One run: messages, streams and calls. The row of a protocol that the run does not use stays empty.",
     from: "now-15m",
+    refresh: "30s",
+    histogramPoints: 90,
     variables: [runVariable("run_id", "Run")],
     rows: [ALL, BROKERS, WEBSOCKET, SSE, GRPC_CALLS],
   });

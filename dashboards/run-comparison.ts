@@ -1,13 +1,26 @@
 // Defines the run comparison dashboard, which overlays two runs of the same plan.
 
-import { dashboardOf, runVariable, textVariable } from "./frame.ts";
+import { dashboardOf } from "./frame.ts";
 import { line, rows, W } from "./panels.ts";
+import {
+  DURATION,
+  FAILED,
+  mergedCount,
+  mergedQuantile,
+  NAMED_DURATION,
+  NAMED_REQUESTS,
+  REQUESTS,
+} from "./run-queries.ts";
+import { latencyVariable, namedVariable, runVariable, textVariable, totalsVariable } from "./variables.ts";
 
 const NOW = `run_id="$run_id"`;
 const THEN = `run_id="$base"`;
 const BOTH = `run_id=~"$base|$run_id"`;
-/** This offset draws the base run as if it had started at the same time as the selected run. */
-const SHIFT = "offset ${shift}s";
+/**
+ * This offset draws the base run as if it had started at the same time as the selected run. It has a millisecond more,
+ * because Prometheus 2 refuses an offset of 0.
+ */
+const SHIFT = "offset ${shift}s1ms";
 
 /** Returns a query twice: once for the selected run, and once for the time-shifted base run. */
 const pair = (of: (selector: string, offset: string) => string) => [
@@ -16,16 +29,13 @@ const pair = (of: (selector: string, offset: string) => string) => [
 ];
 
 const quantile = (q: number) =>
-  pair(
-    (selector, offset) =>
-      `histogram_quantile(${q}, sum(rate(loadswarm_request_duration_seconds{${selector}}${W} ${offset})))`,
-  );
+  pair((selector, offset) => `histogram_quantile(${q}, sum(rate(${DURATION}{${selector}}${W} ${offset})))`);
 const rate =
   (name: string, more = "") =>
   (selector: string, offset: string) =>
     `sum(rate(${name}{${selector}${more}}${W} ${offset}))`;
 const byRequest = (more: string) =>
-  `sum by(run_id, request) (max_over_time(loadswarm_requests_total{${BOTH}${more}}[$__range]))`;
+  `(sum by(run_id, request) (max_over_time(${NAMED_REQUESTS}{${BOTH}${more}}[$__range])) or ${mergedCount(BOTH + more, "run_id, request")})`;
 
 export const runComparison = () =>
   dashboardOf({
@@ -34,14 +44,19 @@ export const runComparison = () =>
     description:
       "Overlays two runs. Select a time range that covers both, and set the shift to the seconds between their starts.",
     from: "now-6h",
+    refresh: "5m",
     variables: [
-      runVariable("base", "Base"),
       runVariable("run_id", "Run"),
+      runVariable("base", "Base", `run_id!="$run_id"`),
+      totalsVariable(BOTH),
+      namedVariable(BOTH),
+      latencyVariable(BOTH),
       textVariable("shift", "Shift (seconds)", "0"),
     ],
     rows: [
       {
         title: "Overlay",
+        id: 1,
         panels: [
           line({ title: "Median", description: "Half of the requests were faster.", unit: "s" }, ...quantile(0.5)),
           line({ title: "p99", description: "99 of 100 requests were faster.", unit: "s" }, ...quantile(0.99)),
@@ -51,7 +66,7 @@ export const runComparison = () =>
               description: "If the two lines differ, compare the latencies with care.",
               unit: "reqps",
             },
-            ...pair(rate("loadswarm_requests_total")),
+            ...pair(rate(REQUESTS)),
           ),
           line(
             {
@@ -59,29 +74,31 @@ export const runComparison = () =>
               description: "No line is drawn for a run without failures.",
               unit: "reqps",
             },
-            ...pair(rate("loadswarm_requests_total", `,outcome="fail"`)),
+            ...pair(rate(REQUESTS, FAILED)),
           ),
         ],
       },
       {
         title: "By request",
+        id: 6,
         panels: [
           rows(
             {
               title: "Both runs",
-              description: "One row for each run and request, over the selected time range.",
+              description:
+                "One row for each run and request, over the selected time range. In swarms of more than ten agents, a row covers the whole run.",
               height: 12,
             },
             { name: "requests", unit: "short", expr: byRequest("") },
             {
               name: "failed",
               unit: "percentunit",
-              expr: `(${byRequest(`,outcome="fail"`)} or 0 * ${byRequest("")}) / ${byRequest("")}`,
+              expr: `(${byRequest(FAILED)} or 0 * ${byRequest("")}) / ${byRequest("")}`,
             },
             ...[0.5, 0.95, 0.99].map((q) => ({
               name: `p${q * 100}`,
               unit: "s",
-              expr: `histogram_quantile(${q}, sum by(run_id, request) (increase(loadswarm_request_duration_seconds{${BOTH}}[$__range])))`,
+              expr: `histogram_quantile(${q}, sum by(run_id, request) (increase(${NAMED_DURATION}{${BOTH}}[$__range]))) or ${mergedQuantile(BOTH, "run_id, request", q)}`,
             })),
           ),
         ],

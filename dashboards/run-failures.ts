@@ -1,12 +1,12 @@
 // Defines the rows of the run overview that show whether a run passes and what fails in it.
 
 import type { Row } from "./frame.ts";
-import { latest, line, number, rows, stacked } from "./panels.ts";
-import { F, FAILED, lastInRange, perSecond, total } from "./run-queries.ts";
+import { latest, line, number, PUSH_INTERVAL, rows, stacked, topTen, WHOLE_RANGE } from "./panels.ts";
+import { F, FAILED, lastInRange, NAMED_REQUESTS, perSecond, total } from "./run-queries.ts";
 
 export const VERDICT: Row = {
   title: "Verdict",
-  firstId: 100,
+  id: 100,
   panels: [
     number(
       {
@@ -51,24 +51,27 @@ export const VERDICT: Row = {
   ],
 };
 
+const NAMED_FAILED = `${FAILED},request!=""`;
+const MERGED_FAILED = `loadswarm_swarm_requests_total{${F}${FAILED}}`;
 /**
- * In lean detail, one agent reports the counts by step for all. The maximum is taken before the rate, because a new
+ * In a large swarm, one agent reports the counts by step for all. The maximum is taken before the rate, because a new
  * reporter's series begins with the whole count, which would look like a burst.
  */
-const FAILED_FOR_ALL = `rate((max by(request) (loadswarm_swarm_requests_total{${F}${FAILED}}))[$__rate_interval:5s]) > 0`;
+const FAILED_FOR_ALL = `rate((max by(request) (${MERGED_FAILED}))[$__rate_interval:${PUSH_INTERVAL}]) > 0`;
+const MOST_FAILED = `sum by(request) (max_over_time(${NAMED_REQUESTS}{${F}${NAMED_FAILED}}${WHOLE_RANGE})) or max by(request) (max_over_time(${MERGED_FAILED}${WHOLE_RANGE}))`;
 
 export const FAILURES: Row = {
   title: "Failures",
-  firstId: 200,
+  id: 200,
   panels: [
     line(
       {
         title: "Failed requests by step",
-        description: "The ten steps with the most failures per second. The graph is empty while no request fails.",
+        description: "The ten steps with the most failures. The graph is empty while no request fails.",
         unit: "reqps",
       },
       {
-        expr: `topk(10, ${perSecond("loadswarm_requests_total", `${FAILED},request!=""`, "request")} or ${FAILED_FOR_ALL})`,
+        expr: topTen(`${perSecond(NAMED_REQUESTS, NAMED_FAILED, "request")} or ${FAILED_FOR_ALL}`, MOST_FAILED),
         legend: "{{request}}",
       },
     ),

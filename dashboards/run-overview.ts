@@ -1,26 +1,45 @@
 // Defines the run overview dashboard, which shows whether one run sent the planned load and how the target responded.
 
 import { CUSTOM_METRICS, customVariables } from "./custom-metrics.ts";
-import { dashboardOf, type Row, runVariable } from "./frame.ts";
-import { heat, latest, line, number, rows, stacked, W, plannedRate } from "./panels.ts";
+import { dashboardOf, type Row } from "./frame.ts";
+import { heat, latest, line, number, rows, plannedRate, stacked, topGauges, topRates, W } from "./panels.ts";
 import { FAILURES, VERDICT } from "./run-failures.ts";
-import { F, FAILED, total } from "./run-queries.ts";
+import {
+  DURATION,
+  F,
+  FAILED,
+  mergedCount,
+  mergedQuantile,
+  NAMED_DURATION,
+  NAMED_REQUESTS,
+  perSecond,
+  REQUESTS,
+  total,
+} from "./run-queries.ts";
 import { BY_ZONE } from "./run-zones.ts";
+import { latencyVariable, namedVariable, runVariable, totalsVariable } from "./variables.ts";
 
-const duration = (more = "") => `rate(loadswarm_request_duration_seconds{${F}${more}}${W})`;
-const buckets = (more = "") => `rate(loadswarm_request_duration_seconds_bucket{${F}${more}}${W})`;
+const duration = (name = DURATION) => `rate(${name}{${F}}${W})`;
+const buckets = (more = "") => `rate(${DURATION}_bucket{${F}${more}}${W})`;
 const quantile = (q: number) => ({ expr: `histogram_quantile(${q}, sum(${duration()}))`, legend: `p${q * 100}` });
+
+const ITERATIONS = "${totals}_iterations_total";
+const DROPPED = "${totals}_iterations_dropped_total";
+/** Once the run has ended, its summary's count replaces the agents' sum, which lacks a killed agent's last seconds. */
+const requests = (more = "") =>
+  `(sum(max by(outcome) (max_over_time(loadswarm_swarm_final_requests{${F}${more}}[$__range]))) or ${total(REQUESTS, more)})`;
 
 const SUMMARY: Row = {
   title: "Summary",
+  id: 1,
   panels: [
     number(
       {
         title: "Requests",
-        description: "Requests that have ended so far. This matches the run summary exactly.",
+        description: "Requests that have ended so far. After the run, this is the count of its summary.",
         unit: "short",
       },
-      total("loadswarm_requests_total"),
+      requests(),
     ),
     number(
       {
@@ -33,7 +52,7 @@ const SUMMARY: Row = {
           [0.01, "red"],
         ],
       },
-      `(${total("loadswarm_requests_total", FAILED)} or vector(0)) / ${total("loadswarm_requests_total")}`,
+      `(${requests(FAILED)} or vector(0)) / ${requests()}`,
     ),
     number(
       {
@@ -41,7 +60,7 @@ const SUMMARY: Row = {
         description: "95 % of the requests in the selected time range were faster than this.",
         unit: "s",
       },
-      `histogram_quantile(0.95, sum(rate(loadswarm_request_duration_seconds{${F}}[$__range])))`,
+      `histogram_quantile(0.95, sum(rate(${DURATION}{${F}}[$__range])))`,
     ),
     number(
       {
@@ -55,7 +74,7 @@ const SUMMARY: Row = {
           [0.01, "red"],
         ],
       },
-      `(${total("loadswarm_iterations_dropped_total")} or vector(0)) / (${total("loadswarm_iterations_total")} + (${total("loadswarm_iterations_dropped_total")} or vector(0)))`,
+      `(${total(DROPPED)} or vector(0)) / (${total(ITERATIONS)} + (${total(DROPPED)} or vector(0)))`,
     ),
     number(
       { title: "Agents", description: "Agents that take part in the run now.", unit: "short" },
@@ -70,6 +89,7 @@ const SUMMARY: Row = {
 
 const LOAD: Row = {
   title: "Load",
+  id: 8,
   panels: [
     line(
       {
@@ -79,7 +99,7 @@ const LOAD: Row = {
         unit: "reqps",
       },
       { expr: plannedRate(F), legend: "planned" },
-      { expr: `sum(rate(loadswarm_iterations_total{${F}}${W}))`, legend: "started" },
+      { expr: perSecond(ITERATIONS), legend: "started" },
     ),
     stacked(
       {
@@ -88,7 +108,7 @@ const LOAD: Row = {
           "late: the generator was too slow. max_vus: the target was so slow that all VUs were busy. stopped: the run ended.",
         unit: "reqps",
       },
-      { expr: `sum by(reason) (rate(loadswarm_iterations_dropped_total{${F}}${W}))`, legend: "{{reason}}" },
+      { expr: perSecond(DROPPED, "", "reason"), legend: "{{reason}}" },
     ),
     stacked(
       {
@@ -96,7 +116,7 @@ const LOAD: Row = {
         description: "Requests per second by status class. none means that no response arrived.",
         unit: "reqps",
       },
-      { expr: `sum by(status_class) (rate(loadswarm_requests_total{${F}}${W}))`, legend: "{{status_class}}" },
+      { expr: perSecond(REQUESTS, "", "status_class"), legend: "{{status_class}}" },
     ),
     line(
       {
@@ -106,7 +126,7 @@ const LOAD: Row = {
         limits: [[0.01, "red"]],
       },
       {
-        expr: `(sum(rate(loadswarm_requests_total{${F}${FAILED}}${W})) or vector(0)) / sum(rate(loadswarm_requests_total{${F}}${W}))`,
+        expr: `(${perSecond(REQUESTS, FAILED)} or vector(0)) / ${perSecond(REQUESTS)}`,
         legend: "failed",
       },
     ),
@@ -117,7 +137,7 @@ const LOAD: Row = {
           "The ten most frequent reasons for a missing or incomplete response. generator means that an agent ran out of ports, file descriptors or memory.",
         unit: "reqps",
       },
-      { expr: `topk(10, sum by(kind) (rate(loadswarm_errors_total{${F}}${W})))`, legend: "{{kind}}" },
+      { expr: topRates((window) => `sum by(kind) (rate(\${totals}_errors_total{${F}}${window}))`), legend: "{{kind}}" },
     ),
     line(
       {
@@ -131,7 +151,7 @@ const LOAD: Row = {
           [2, "red"],
         ],
       },
-      { expr: `topk(10, max by(instance) (${latest(`loadswarm_generator_verdict{${F}}`)}))`, legend: "{{instance}}" },
+      { expr: topGauges(`\${totals}_generator_verdict{${F}}`), legend: "{{instance}}" },
     ),
     line(
       {
@@ -143,7 +163,7 @@ const LOAD: Row = {
         limits: [[0.9, "red"]],
       },
       {
-        expr: `topk(10, max by(instance) (${latest(`loadswarm_load_thread_utilization_ratio{${F}}`)}))`,
+        expr: topGauges(`\${totals}_load_thread_utilization_ratio{${F}}`),
         legend: "{{instance}}",
       },
     ),
@@ -171,14 +191,14 @@ const LOAD: Row = {
 };
 
 /**
- * A crashed agent's VUs stay visible for 15 s after others have taken them over. The shares then add up to more than 1,
+ * A crashed agent's VUs stay visible for three pushes after others have taken them over. The shares then add up to more than 1,
  * and dividing by their sum cancels the double count.
  */
 const SHARES = `clamp_min(sum(${latest("loadswarm_swarm_share_ratio")} and on(instance) ${latest(`loadswarm_run_info{${F}}`)}), 1)`;
 
 const VUS_AND_TARGET: Row = {
   title: "VUs and the target's resources",
-  firstId: 300,
+  id: 300,
   panels: [
     line(
       {
@@ -215,6 +235,7 @@ const VUS_AND_TARGET: Row = {
 
 const LATENCY: Row = {
   title: "Latency",
+  id: 18,
   panels: [
     line(
       {
@@ -229,14 +250,49 @@ const LATENCY: Row = {
       {
         title: "Request duration heatmap",
         description:
-          "Darker cells hold more requests. Two bands indicate two kinds of response, such as cached and uncached.",
+          "A cell's colour shows how many requests took that long. Two bands indicate two kinds of response, such as cached and uncached.",
         unit: "s",
       },
       `sum(${duration()}) or sum by(le) (${buckets()})`,
     ),
     line(
-      { title: "Duration by scenario (p95)", description: "Shows which part of the plan is slow.", unit: "s" },
-      { expr: `histogram_quantile(0.95, sum by(scenario) (${duration()}))`, legend: "{{scenario}}" },
+      { id: 25, title: "Throughput", description: "Bits per second over all agents.", unit: "bps" },
+      { expr: `8 * sum(rate(loadswarm_received_bytes_total{${F}}${W}))`, legend: "received" },
+      { expr: `8 * sum(rate(loadswarm_sent_bytes_total{${F}}${W}))`, legend: "sent" },
+    ),
+    line(
+      {
+        title: "Thresholds",
+        description: "1 while a threshold of the plan passes, and 0 while it is crossed, even if it only warns.",
+        unit: "short",
+        max: 1,
+      },
+      { expr: `min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`, legend: "{{threshold}}" },
+      {
+        expr: `1 - max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`,
+        legend: "{{threshold}} (warn)",
+      },
+    ),
+  ],
+};
+
+const LATENCY_DETAILS: Row = {
+  title: "Latency by scenario and phase, and late starts",
+  id: 600,
+  isCollapsed: true,
+  panels: [
+    line(
+      {
+        id: 21,
+        title: "Duration by scenario (p95)",
+        description:
+          "Shows which part of the plan is slow. This graph reads every request of every agent, so it is slow in a large swarm.",
+        unit: "s",
+      },
+      {
+        expr: `histogram_quantile(0.95, sum by(scenario) (${duration("loadswarm_request_duration_seconds")}))`,
+        legend: "{{scenario}}",
+      },
     ),
     line(
       {
@@ -275,59 +331,36 @@ const LATENCY: Row = {
         legend: "above 500 ms",
       },
     ),
-    line(
-      { title: "Throughput", description: "Bits per second over all agents.", unit: "bps" },
-      { expr: `8 * sum(rate(loadswarm_received_bytes_total{${F}}${W}))`, legend: "received" },
-      { expr: `8 * sum(rate(loadswarm_sent_bytes_total{${F}}${W}))`, legend: "sent" },
-    ),
-    line(
-      {
-        title: "Thresholds",
-        description: "1 while a threshold of the plan passes, and 0 while it is crossed, even if it only warns.",
-        unit: "short",
-        max: 1,
-      },
-      { expr: `min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`, legend: "{{threshold}}" },
-      {
-        expr: `1 - max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`,
-        legend: "{{threshold}} (warn)",
-      },
-    ),
   ],
 };
 
 const counted = (more: string) =>
-  `sum by(scenario, request) (max_over_time(loadswarm_requests_total{${F}${more}}[$__range]))`;
-/**
- * In large swarms one agent reports the counts for all. That agent can change during a run, so the query takes the
- * maximum.
- */
-const countedForAll = (more: string) =>
-  `sum by(request) (max by(request, outcome) (max_over_time(loadswarm_swarm_requests_total{${F}${more}}[$__range])))`;
+  `(${total(NAMED_REQUESTS, more, "scenario, request")} or on(request) ${mergedCount(F + more, "request")})`;
 
 const BY_REQUEST: Row = {
   title: "By request",
+  id: 27,
   panels: [
     rows(
       {
         title: "Requests",
         description:
-          "Covers the selected time range. In swarms of more than 500 agents, one agent reports the figures per request, and they cover the whole run.",
+          "Covers the selected time range. In swarms of more than ten agents, one agent reports the figures per request, and they cover the whole run.",
       },
       {
         name: "requests",
         unit: "short",
-        expr: `${counted("")} or ${countedForAll("")}`,
+        expr: counted(""),
       },
       {
         name: "failed",
         unit: "short",
-        expr: `${counted(FAILED)} or ${countedForAll(FAILED)} or 0 * ${counted("")}`,
+        expr: `${counted(FAILED)} or 0 * ${counted("")}`,
       },
       ...[0.5, 0.95, 0.99].map((q) => ({
         name: `p${q * 100}`,
         unit: "s",
-        expr: `histogram_quantile(${q}, sum by(scenario, request) (rate(loadswarm_request_duration_seconds{${F}}[$__range]))) or max by(request) (${latest(`loadswarm_swarm_request_duration_seconds{${F},quantile="${q}"}`)})`,
+        expr: `histogram_quantile(${q}, sum by(scenario, request) (rate(${NAMED_DURATION}{${F}}[$__range]))) or on(request) ${mergedQuantile(F, "request", q)}`,
       })),
     ),
     rows(
@@ -352,6 +385,25 @@ export const runOverview = () =>
     title: "Loadswarm / Run overview",
     description: "One run: the planned load, the load that was sent, and how the target responded.",
     from: "now-15m",
-    variables: [runVariable("run_id", "Run"), ...customVariables()],
-    rows: [SUMMARY, VERDICT, LOAD, VUS_AND_TARGET, FAILURES, LATENCY, BY_REQUEST, CUSTOM_METRICS, BY_ZONE],
+    refresh: "30s",
+    histogramPoints: 90,
+    variables: [
+      runVariable("run_id", "Run"),
+      totalsVariable(F),
+      namedVariable(F),
+      latencyVariable(F),
+      ...customVariables(),
+    ],
+    rows: [
+      SUMMARY,
+      VERDICT,
+      LOAD,
+      VUS_AND_TARGET,
+      FAILURES,
+      LATENCY,
+      LATENCY_DETAILS,
+      BY_REQUEST,
+      CUSTOM_METRICS,
+      BY_ZONE,
+    ],
   });

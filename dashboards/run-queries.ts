@@ -1,10 +1,16 @@
 // Builds the queries on the selected run that the run overview and the protocols dashboard share.
 
-import { type Query, W } from "./panels.ts";
+import { latest, PUSH_INTERVAL, type Query, W } from "./panels.ts";
 
 /** Selects the run that the user has chosen. Further matchers follow it with a leading comma. */
 export const F = `run_id="$run_id"`;
 export const FAILED = `,outcome="fail"`;
+
+/** Hidden variables complete these names (variables.ts). The first two are totals, and the others have `request`. */
+export const REQUESTS = "${totals}_requests_total";
+export const DURATION = "${latency}_request_duration_seconds";
+export const NAMED_REQUESTS = "${named}_requests_total";
+export const NAMED_DURATION = "${named}_request_duration_seconds";
 
 const by = (labels: string): string => (labels === "" ? "sum" : `sum by(${labels}) `);
 
@@ -20,4 +26,11 @@ export const percentiles = (name: string, more = ""): Query[] =>
   [0.5, 0.95, 0.99].map((q) => ({ expr: `histogram_quantile(${q}, ${perSecond(name, more)})`, legend: `p${q * 100}` }));
 
 /** Queries the last value that an expression had in the time range, so that a run's result stays after its end. */
-export const lastInRange = (expr: string): string => `last_over_time((${expr})[$__range:5s])`;
+export const lastInRange = (expr: string): string => `last_over_time((${expr})[$__range:${PUSH_INTERVAL}])`;
+
+/** Queries the counts by request that one agent has merged for all. That agent can change, so the maximum counts. */
+export const mergedCount = (matchers: string, labels: string): string =>
+  `sum by(${labels}) (max by(${labels}, outcome) (max_over_time(loadswarm_swarm_requests_total{${matchers}}[$__range])))`;
+
+export const mergedQuantile = (matchers: string, labels: string, q: number): string =>
+  lastInRange(`max by(${labels}) (${latest(`loadswarm_swarm_request_duration_seconds{${matchers},quantile="${q}"}`)})`);

@@ -2,14 +2,15 @@
 
 import type { Row } from "./frame.ts";
 import { line, stacked } from "./panels.ts";
-import { FAILED, perSecond } from "./run-queries.ts";
+import { FAILED, perSecond, REQUESTS } from "./run-queries.ts";
 
-const requests = (more = ""): string => perSecond("loadswarm_requests_total", more, "zone");
+const requests = (more = ""): string => perSecond(REQUESTS, more, "zone");
 const legend = "{{zone}}";
 
 export const BY_ZONE: Row = {
   title: "By zone",
-  firstId: 500,
+  id: 500,
+  isCollapsed: true,
   panels: [
     stacked(
       {
@@ -38,7 +39,7 @@ export const BY_ZONE: Row = {
         unit: "s",
         width: 8,
       },
-      { expr: `histogram_quantile(0.95, ${perSecond("loadswarm_request_duration_seconds", "", "zone")})`, legend },
+      { expr: `histogram_quantile(0.95, ${perSecond("${totals}_request_duration_seconds", "", "zone")})`, legend },
     ),
   ],
 };

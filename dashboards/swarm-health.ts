@@ -2,15 +2,19 @@
 // and whether the generator is the bottleneck.
 
 import { dashboardOf, type Row } from "./frame.ts";
-import { latest, line, number, rows, stacked, W } from "./panels.ts";
+import { latest, line, number, rows, stacked, topGauges, topRates, topTen, W } from "./panels.ts";
+import { REQUESTS } from "./run-queries.ts";
+import { totalsVariable } from "./variables.ts";
 
-const rateBy = (label: string) => `sum by(${label}) (rate(loadswarm_requests_total${W}))`;
+const rateBy = (label: string, window = W) => `sum by(${label}) (rate(${REQUESTS}${window}))`;
+const DEVIATION = `abs(1 - sum by(instance) (rate(\${totals}_iterations_total${W})) / (sum by(instance) (avg_over_time(\${totals}_target_rate${W})) > 0))`;
 
 const MEMBERSHIP: Row = {
   title: "Membership",
+  id: 1,
   panels: [
     number(
-      { title: "Agents", description: "Agents that pushed metrics in the last 15 seconds.", unit: "short" },
+      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "short" },
       `count(${latest("loadswarm_agent_info")})`,
     ),
     number(
@@ -54,11 +58,11 @@ const MEMBERSHIP: Row = {
     number(
       {
         title: "Push lag",
-        description: "Age of the newest sample from the agent that lags most. The dashboards may be this far behind.",
+        description: "How far the agent that lags most is behind, beyond the two intervals that pushes take anyway.",
         unit: "s",
-        limits: [[15, "red"]],
+        limits: [[5, "red"]],
       },
-      `time() - min(${latest("loadswarm_remote_write_highest_sent_timestamp_seconds")})`,
+      `clamp_min(time() - min(${latest("loadswarm_remote_write_highest_sent_timestamp_seconds")}) - 2 * \${push_seconds}, 0)`,
     ),
     line(
       {
@@ -72,11 +76,12 @@ const MEMBERSHIP: Row = {
     line(
       {
         title: "Swarm events",
-        description: "Events per ten seconds, as counted by the agent that saw the most.",
+        description:
+          "Events in the last four pushes, or in one step of a long range, as counted by the agent that saw the most.",
         unit: "short",
       },
-      { expr: `max by(event) (increase(loadswarm_swarm_events_total[10s]))`, legend: "{{event}}" },
-      { expr: `max(increase(loadswarm_swarm_resplits_total[10s]))`, legend: "shares changed" },
+      { expr: `max by(event) (increase(loadswarm_swarm_events_total${W}))`, legend: "{{event}}" },
+      { expr: `max(increase(loadswarm_swarm_resplits_total${W}))`, legend: "shares changed" },
     ),
     line(
       {
@@ -108,16 +113,7 @@ const MEMBERSHIP: Row = {
     ),
     line(
       {
-        title: "Run gossip delivery time (p99)",
-        description:
-          "Time from the publication of a run until an agent received it, over the last five minutes. The graph is empty if no run was published.",
-        unit: "s",
-        limits: [[1, "red"]],
-      },
-      { expr: `histogram_quantile(0.99, sum(increase(loadswarm_gossip_delivery_seconds[5m])))`, legend: "p99" },
-    ),
-    line(
-      {
+        id: 14,
         title: "Versions of a run in use",
         description:
           "1 means that all agents have the latest update to each run. A higher value for more than a second or two means that a start or stop has not reached every agent.",
@@ -157,7 +153,7 @@ const HAS_QUORUM = latest("loadswarm_quorum");
 
 const QUORUM: Row = {
   title: "Quorum",
-  firstId: 100,
+  id: 100,
   panels: [
     number(
       {
@@ -175,7 +171,7 @@ const QUORUM: Row = {
         title: "Quorum by zone",
         description: "Agents with and without a quorum. A whole zone without one indicates a network partition.",
         unit: "short",
-        width: 10,
+        width: 8,
       },
       { expr: `sum(${HAS_QUORUM})`, legend: "with quorum" },
       { expr: `sum by(zone) (1 - ${HAS_QUORUM})`, legend: "without {{zone}}" },
@@ -186,15 +182,27 @@ const QUORUM: Row = {
         description:
           "The highest count that any agent reports. Unreachable members are still in the agreed view, but have not been heard lately.",
         unit: "short",
-        width: 10,
+        width: 8,
       },
       { expr: `max by(state) (${latest("loadswarm_swarm_members")})`, legend: "{{state}}" },
+    ),
+    number(
+      {
+        title: "Agents in a second swarm",
+        description:
+          "These agents know of a run that belongs to another swarm. If that swarm has lost its quorum, stop the run and start it again.",
+        unit: "short",
+        height: 8,
+        limits: [[1, "red"]],
+      },
+      `count(${latest("loadswarm_other_swarm_runs")} > 0) or vector(0)`,
     ),
   ],
 };
 
 const SHARES: Row = {
   title: "Shares",
+  id: 16,
   panels: [
     line(
       {
@@ -204,7 +212,7 @@ const SHARES: Row = {
         limits: [[0.05, "orange"]],
       },
       {
-        expr: `topk(10, abs(1 - sum by(instance) (rate(loadswarm_iterations_total${W})) / (sum by(instance) (avg_over_time(loadswarm_target_rate[15s])) > 0)))`,
+        expr: topTen(DEVIATION, `avg_over_time((${DEVIATION})[$__range:$__rate_interval] @ end())`),
         legend: "{{instance}}",
       },
     ),
@@ -214,7 +222,7 @@ const SHARES: Row = {
         description: "Agents that cannot start their iterations in time. Their shares move to other agents.",
         unit: "reqps",
       },
-      { expr: `topk(10, ${latest("loadswarm_unmet_rate")})`, legend: "{{instance}}" },
+      { expr: topGauges("loadswarm_unmet_rate"), legend: "{{instance}}" },
     ),
     stacked(
       { title: "Requests by zone", description: "Where the load comes from.", unit: "reqps" },
@@ -222,17 +230,21 @@ const SHARES: Row = {
     ),
     line(
       { title: "Requests by machine", description: "The ten machines that send the most requests.", unit: "reqps" },
-      { expr: `topk(10, ${rateBy("node")})`, legend: "{{node}}" },
+      { expr: topRates((window) => rateBy("node", window)), legend: "{{node}}" },
     ),
   ],
 };
 
 const GENERATOR: Row = {
   title: "The generator",
+  id: 21,
   panels: [
     line(
       { title: "CPU", description: "Cores in use by each of the ten busiest agents.", unit: "short" },
-      { expr: `topk(10, rate(process_cpu_seconds_total{job="loadswarm"}${W}))`, legend: "{{instance}}" },
+      {
+        expr: topRates((window) => `rate(process_cpu_seconds_total{job="loadswarm"}${window})`),
+        legend: "{{instance}}",
+      },
     ),
     line(
       {
@@ -242,7 +254,7 @@ const GENERATOR: Row = {
         unit: "percentunit",
         limits: [[0.01, "red"]],
       },
-      { expr: `topk(10, rate(loadswarm_cpu_throttled_seconds_total${W}))`, legend: "{{instance}}" },
+      { expr: topRates((window) => `rate(loadswarm_cpu_throttled_seconds_total${window})`), legend: "{{instance}}" },
     ),
     line(
       {
@@ -252,10 +264,34 @@ const GENERATOR: Row = {
         max: 1,
         limits: [[0.8, "red"]],
       },
-      { expr: `topk(10, ${latest("loadswarm_event_loop_utilization_ratio")})`, legend: "{{instance}}" },
+      { expr: topGauges("loadswarm_event_loop_utilization_ratio"), legend: "{{instance}}" },
+    ),
+    line(
+      { id: 26, title: "Memory", description: "Resident memory of the ten largest agents.", unit: "bytes" },
+      { expr: topGauges(`process_resident_memory_bytes{job="loadswarm"}`), legend: "{{instance}}" },
+    ),
+  ],
+};
+
+const DELAYS: Row = {
+  title: "Delays of timers and gossip",
+  id: 200,
+  isCollapsed: true,
+  panels: [
+    line(
+      {
+        id: 13,
+        title: "Run gossip delivery time (p99)",
+        description:
+          "Time from the publication of a run until an agent received it, over the last five minutes. The graph is empty if no run was published.",
+        unit: "s",
+        limits: [[1, "red"]],
+      },
+      { expr: `histogram_quantile(0.99, sum(increase(loadswarm_gossip_delivery_seconds[5m])))`, legend: "p99" },
     ),
     line(
       {
+        id: 25,
         title: "Event loop delay (p99)",
         description:
           "Delay of timers on the main thread. Above one second, other agents suspect that this agent has crashed.",
@@ -263,24 +299,23 @@ const GENERATOR: Row = {
         limits: [[1, "red"]],
       },
       {
-        expr: `topk(10, histogram_quantile(0.99, sum by(instance) (rate(loadswarm_event_loop_delay_seconds${W}))))`,
+        expr: topRates(
+          (window) => `histogram_quantile(0.99, sum by(instance) (rate(loadswarm_event_loop_delay_seconds${window})))`,
+        ),
         legend: "{{instance}}",
       },
-    ),
-    line(
-      { title: "Memory", description: "Resident memory of the ten largest agents.", unit: "bytes" },
-      { expr: `topk(10, ${latest(`process_resident_memory_bytes{job="loadswarm"}`)})`, legend: "{{instance}}" },
     ),
   ],
 };
 
 const PUSH: Row = {
   title: "Remote write",
+  id: 27,
   panels: [
     line(
       {
         title: "Samples",
-        description: "Samples by result. Rejected and expired samples are missing from these dashboards.",
+        description: "Samples by result. Rejected, expired and skipped samples are missing from these dashboards.",
         unit: "wps",
       },
       { expr: `sum by(result) (rate(loadswarm_remote_write_samples_total${W}))`, legend: "{{result}}" },
@@ -288,7 +323,8 @@ const PUSH: Row = {
     line(
       {
         title: "Receiver responses",
-        description: "Pushes per second by HTTP status. none means that no response arrived.",
+        description:
+          "Pushes per second by HTTP status. none means that no response arrived. 429 means that the receiver is over its quota, and agents then send less detail.",
         unit: "reqps",
       },
       { expr: `sum by(code) (rate(loadswarm_remote_write_requests_total${W}))`, legend: "{{code}}" },
@@ -302,6 +338,7 @@ const PUSH: Row = {
       },
       { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "queued samples" },
       { expr: `sum(${latest("loadswarm_remote_write_series_refused")})`, legend: "series over the limit" },
+      { expr: `sum(${latest("loadswarm_remote_write_throttled")})`, legend: "agents that send less detail" },
     ),
     rows(
       { title: "Agents", description: "The running agents and their versions.", width: 12 },
@@ -317,6 +354,8 @@ export const swarmHealth = () =>
     description:
       "The health of the agents and their links. If all is well here, a run's results reflect the target and not the generator.",
     from: "now-15m",
-    variables: [],
-    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, PUSH],
+    refresh: "30s",
+    histogramPoints: 90,
+    variables: [totalsVariable("")],
+    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, DELAYS, PUSH],
   });

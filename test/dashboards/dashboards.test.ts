@@ -10,6 +10,7 @@ import { customMeter } from "../../node/metrics/catalogue/custom.ts";
 import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/catalogue/meters.ts";
 import { LEDGER_METRICS } from "../../node/plan/syntax/ledger.ts";
 import { GRPC_METRICS, SSE_METRICS, WS_METRICS } from "../../node/plan/syntax/thresholds.ts";
+import { secondsOf } from "../support/grafana.ts";
 import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
 /** These values of the dashboard variables only need to make the queries syntactically valid. */
@@ -74,8 +75,9 @@ for (const [name, dashboard] of dashboards) {
     });
 
     it("every query uses only metrics and labels from the catalogue", () => {
-      for (const { panel, expr } of queries) {
-        const { selectors, grouping } = parse(resolve(expr, VARIABLES));
+      const prefixes = [{}, { totals: "loadswarm", latency: "loadswarm" }, { latency: "loadswarm_merged" }];
+      for (const { panel, expr, more } of queries.flatMap((query) => prefixes.map((more) => ({ ...query, more })))) {
+        const { selectors, grouping } = parse(resolve(expr, { ...VARIABLES, ...more }));
         const meters = selectors.map(({ metric }) => METER.get(metric));
         selectors.forEach(({ metric, labels }, i) => {
           const meter = meters[i];
@@ -88,9 +90,11 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
-    it("every gauge is queried over 15 seconds, so that a crashed agent disappears after that time", () => {
+    it("the latest value of a gauge is at most three pushes old, so that a crashed agent disappears after that time", () => {
       for (const { panel, expr } of queriesOf(dashboard)) {
-        for (const { metric, window } of parse(resolve(expr, VARIABLES)).selectors)
+        // Maxima, means and sums over a window are about the past, in which a crashed agent has its place.
+        const latest = expr.replace(/(max|avg|sum|count)_over_time\([^()]*\](?: @ end\(\))?\)/g, "vector(1)");
+        for (const { metric, window } of parse(resolve(latest, VARIABLES)).selectors)
           if (METER.get(metric)!.type === "gauge") assert.equal(window, "15s", `${panel}: ${metric}`);
       }
     });
@@ -118,6 +122,30 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
+    it("every query has an interval, from which Grafana takes the window of its rates", () => {
+      for (const { title, targets } of drawn)
+        for (const { interval } of targets) assert.match(resolve(interval, VARIABLES), /^(5s|1m)$/, title);
+    });
+
+    it("every panel has thresholds, because Grafana's default is red from 80", () => {
+      for (const { title, fieldConfig } of drawn)
+        assert.deepEqual(fieldConfig.defaults.thresholds?.steps[0], { value: null, color: "green" }, title);
+    });
+
+    it("in a large swarm, no open graph reads a series for each request or thread of each agent", () => {
+      const large = { ...VARIABLES, named: "none", latency: "loadswarm_merged" };
+      for (const { title, targets } of dashboard.panels.filter(({ type }) => /timeseries|heatmap/.test(type))) {
+        for (const { metric } of targets.flatMap(({ expr }) => parse(resolve(expr, large)).selectors)) {
+          if (!/^(none_|loadswarm_swarm_|loadswarm_delivery_)/.test(metric))
+            assert.ok(!METER.get(metric).labels.some((label) => /request|thread/.test(label)), `${title}: ${metric}`);
+        }
+      }
+    });
+
+    it("the page refreshes at most every 30 s, because a refresh cancels the queries that still run", () => {
+      assert.ok(secondsOf(dashboard.refresh) >= 30);
+    });
+
     it("no table has a column named Value", () => {
       for (const { title, targets, transformations } of drawn.filter(({ type }) => type === "table")) {
         const { renameByName } = transformations.find(({ id }) => id === "organize").options;
@@ -129,7 +157,7 @@ for (const [name, dashboard] of dashboards) {
     it("no graph has a line for each of 3,000 agents", () => {
       for (const { title, targets = [] } of drawn)
         for (const { expr, legendFormat = "" } of targets)
-          if (/\{\{(instance|node)\}\}/.test(legendFormat)) assert.match(expr, /^topk\(10, /, title);
+          if (/\{\{(instance|node)\}\}/.test(legendFormat)) assert.match(expr, / and topk\(10, .* @ end\(\)/, title);
     });
 
     it("no two panels share an id or overlap", () => {

@@ -36,8 +36,14 @@ function series(fromS: number, toS: number, missed: number): object[] {
   return [
     { series: `loadswarm_swarm_share_ratio{instance="a"}`, values: values(() => 1) },
     { series: `loadswarm_run_info{${labels}}`, values: values((atS) => (isKnown(atS) ? 1 : null)) },
-    { series: `loadswarm_target_rate{${labels}}`, values: values((atS) => (atS >= fromS && atS < toS ? RATE : null)) },
-    { series: `loadswarm_iterations_total{${labels}}`, values: values((atS) => (isKnown(atS) ? offered(atS) : null)) },
+    {
+      series: `loadswarm_agent_target_rate{${labels}}`,
+      values: values((atS) => (atS >= fromS && atS < toS ? RATE : null)),
+    },
+    {
+      series: `loadswarm_agent_iterations_total{${labels}}`,
+      values: values((atS) => (isKnown(atS) ? offered(atS) : null)),
+    },
   ];
 }
 
@@ -67,7 +73,7 @@ describe("the planned rate", { skip }, () => {
   const agent = (instance: string, shares: string, rates: string) => [
     { series: `loadswarm_swarm_share_ratio{instance="${instance}"}`, values: shares },
     { series: `loadswarm_run_info{instance="${instance}",run_id="r"}`, values: "1 1 1" },
-    { series: `loadswarm_target_rate{instance="${instance}",run_id="r"}`, values: rates },
+    { series: `loadswarm_agent_target_rate{instance="${instance}",run_id="r"}`, values: rates },
   ];
   for (const [what, shares, rates] of [
     ["leaves", "0.5 0 stale", "50 stale _"],
@@ -75,7 +81,7 @@ describe("the planned rate", { skip }, () => {
   ] as const) {
     it(`stays the same when an agent ${what}`, () => {
       const both = [...agent("a", "0.5 1 1", "50 100 100"), ...agent("b", shares, rates)];
-      assertValue(plannedRate('run_id="r"'), both, "10s", RATE);
+      assertValue(resolve(plannedRate('run_id="r"'), {}), both, "10s", RATE);
     });
   }
 });
@@ -85,6 +91,7 @@ describe("when the agent b crashes after 50 s and the agent a takes over", { ski
     resolve(queriesOf(runOverview()).find(({ panel }) => panel === title)!.expr, {
       run_id: "r",
       __rate_interval: "20s",
+      __range: "5m",
     });
   const both = (metric: string, a: string, b: string, more = "") =>
     Object.entries({ a, b }).map(([name, values]) => ({ series: `${metric}{instance="${name}"${more}}`, values }));

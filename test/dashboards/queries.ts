@@ -2,6 +2,7 @@
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { parser } from "@prometheus-io/lezer-promql";
+import { interpolate } from "../support/grafana.ts";
 
 export interface PanelQuery {
   readonly panel: string;
@@ -27,7 +28,9 @@ export interface PanelJson {
   }[];
 }
 
-export const panelsOf = (dashboard: Dashboard): PanelJson[] => (dashboard.panels ?? []) as unknown as PanelJson[];
+/** Returns all rows and panels, including those in collapsed rows. */
+export const panelsOf = (dashboard: Dashboard): PanelJson[] =>
+  (dashboard.panels ?? []).flatMap((panel) => [panel, ...(panel.panels ?? [])]);
 
 export function queriesOf(dashboard: Dashboard): PanelQuery[] {
   return panelsOf(dashboard).flatMap(({ title, type, targets = [] }) =>
@@ -46,8 +49,17 @@ export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
 export const OF_FEATURES =
   /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
 
+/** The hidden variables have these values for a small swarm of today's agents that push every five seconds. */
+const HIDDEN = {
+  push_seconds: "5",
+  stale_seconds: "15",
+  totals: "loadswarm_agent",
+  named: "loadswarm",
+  latency: "loadswarm_agent",
+};
+
 export function resolve(expr: string, variables: Readonly<Record<string, string>>): string {
-  return expr.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced, bare) => variables[braced ?? bare] ?? all);
+  return interpolate(expr, { ...HIDDEN, ...variables });
 }
 
 export interface Selector {

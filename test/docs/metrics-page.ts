@@ -6,6 +6,7 @@ import {
   type Meter,
   RUN_METERS,
   SWARM_METERS,
+  TOTAL_METERS,
 } from "../../node/metrics/catalogue/meters.ts";
 
 export const FILE = "docs/metrics.md";
@@ -90,13 +91,16 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
 
 | to get | query |
 |---|---|
-| a run's total | \`sum(max_over_time(loadswarm_requests_total{run_id="…"}[1h]))\` |
-| a percentile over all agents | \`histogram_quantile(0.99, sum(rate(loadswarm_request_duration_seconds[1m])))\` |
+| a run's total | \`sum(max_over_time(loadswarm_agent_requests_total{run_id="…"}[1h]))\` |
+| a percentile over all agents | \`histogram_quantile(0.99, sum(rate(loadswarm_agent_request_duration_seconds[1m])))\` |
 | the current value of a gauge | \`last_over_time(loadswarm_swarm_share_ratio[15s])\` |
 
 - **Totals match the summary exactly**, without \`increase()\`, because \`run_id\` is a label and a run's counters start
-  at 0. The exception is an agent that restarts under the same name, such as a container in its pod: the smaller of its
-  counts before and after the restart is missing.
+  at 0. A killed agent's last seconds are missing, and so is the smaller count of one that restarts under the same name.
+  \`loadswarm_swarm_final_requests\` has the summary's count even then.
+- **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. Each run's
+  reporter, which is one of its agents, gathers the swarm's results with each push, or every 15 s for the largest plans without
+  thresholds. Agents of 0.4 push no totals.
 - **Histograms** come from the same sketches as the summary, and can be summed over agents.
 - **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes. An agent that
   leaves gracefully marks its series as stale.
@@ -122,8 +126,9 @@ buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 5,000, 10,000 and 10
 
 ## Series and cost
 
-An agent has about 250 series for a plan with 20 requests. It never pushes more than 1,000, and never serves more than
-3,000 on \`/metrics\`. The summary has limits of its own, which are higher.
+For 20 requests in three scenarios, an agent has about 190 series, or 650 with classic histograms. Besides its totals, it
+never pushes more than 1,000, and never serves more than 3,000 on \`/metrics\`. A reporter's merged series may take as many
+again. The summary has limits of its own, which are higher.
 
 - **Tags** add at most 400 series, and constant tags add none. Further values are counted together as \`__other__\`.
 - **Names** beyond the limit are counted together as \`__other__\` too, without their tags. So are custom metrics, as in
@@ -138,10 +143,21 @@ An agent has about 250 series for a plan with 20 requests. It never pushes more 
 | including HTTP | 0.08 % of a core | same |
 | including merging the results of four load threads | under 0.2 % of a core | same |
 | Prometheus 2.42 with 200 agents (50,000 series) | 22 % of a core, 404 MB | \`npm run bench -- receiver\` |
+
+### Quotas
+
+By default, Mimir accepts 600,000 samples a minute and Azure Monitor 1,000,000, which 200 agents can exceed.
+\`plan-capacity\` and \`up\` estimate what a swarm pushes. A longer \`--remote-write-interval\` lowers the samples, and
+\`--metrics-detail lean\` the series.
+
+If responses with 429 hold up four pushes, an agent warns, skips its backlog, and pushes half as often. Only every sixth push
+then has the series by request, check, phase and thread, and the rates and start delays by scenario. Totals and final counts stay exact. After five
+minutes without a 429, it sends everything again. Pushes with k6's names are only queued.
 `;
 
 const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = [
   ["Run metrics", RUN_METERS],
+  ["An agent's totals of a run", TOTAL_METERS],
   ["Swarm metrics, as each agent sees them", SWARM_METERS],
   ["Process and export metrics", HEALTH_METERS],
 ];

@@ -176,6 +176,19 @@ describe("three agents and Prometheus", { skip }, () => {
     }
   });
 
+  it("the durations by request have each request's count and quantiles, and no series without a name", async () => {
+    const sums = `sum by(request) (${RUN_METERS.requestDuration.name}{${run()}})`;
+    const counts = await prometheus.query(`histogram_count(${sums})`, endS);
+    assert.deepEqual(counts.map(({ metric }) => metric["request"]).sort(), STEPS.toSorted());
+    for (const { metric, value } of counts)
+      assert.equal(Number(value[1]), summary.steps[metric["request"]].duration.count);
+    for (const { metric, value } of await prometheus.query(`histogram_quantile(0.5, ${sums})`, endS))
+      assert.ok(
+        Math.abs((1000 * value[1]) / summary.steps[metric["request"]].duration.med - 1) <= 0.02,
+        metric["request"],
+      );
+  });
+
   it("no counter has a gap from the outage, and no sample was dropped", async () => {
     const { pushes, missing, counters, gaps } = await pushedInto(prometheus, SECONDS, startS + SECONDS);
     assert.equal(pushes.size, AGENTS);
@@ -281,7 +294,11 @@ describe("three agents and Prometheus", { skip }, () => {
     const marks = annotationsOf(DASHBOARDS["run-overview"]!());
     const found = await Promise.all(
       marks.map(
-        async ({ panel, expr }) => [panel, (await prometheus.range(expr, startS - 20, endS, 1)).length > 0] as const,
+        async ({ panel, expr }) =>
+          [
+            panel,
+            (await prometheus.range(resolve(expr, { __rate_interval: "20s" }), startS - 20, endS, 1)).length > 0,
+          ] as const,
       ),
     );
     const happened = found.filter(([, isMarked]) => isMarked).map(([name]) => name);

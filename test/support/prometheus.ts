@@ -17,11 +17,15 @@ const BINARY = PLACES.find((path) => existsSync(path));
 export const prometheusMissing =
   BINARY === undefined ? "Prometheus is not installed (apt-get install prometheus)" : null;
 
+export type Bucket = readonly [rule: number, low: string, high: string, count: string];
+
 export interface Result {
   readonly metric: Readonly<Record<string, string>>;
   /** A sample is a time in seconds since the epoch and a value. A native histogram has no such sample. */
   readonly value?: readonly [number, string];
   readonly values?: readonly (readonly [number, string])[];
+  /** An instant query returns a native histogram in this field. */
+  readonly histogram?: readonly [number, { readonly sum: string; readonly buckets?: readonly Bucket[] }];
   /** A range query returns native histograms in this field. */
   readonly histograms?: readonly unknown[];
 }
@@ -30,22 +34,27 @@ export class Prometheus {
   readonly url: string;
   readonly #folder: string;
   readonly #port: number;
-  readonly #hasNativeHistograms: boolean;
+  readonly #flags: readonly string[];
   #process: ChildProcess | null = null;
 
-  private constructor(folder: string, port: number, hasNativeHistograms: boolean) {
-    this.#hasNativeHistograms = hasNativeHistograms;
+  private constructor(folder: string, port: number, flags: readonly string[]) {
+    this.#flags = flags;
     this.#folder = folder;
     this.#port = port;
     this.url = `http://127.0.0.1:${port}`;
   }
 
-  static async start({ hasNativeHistograms = true } = {}): Promise<Prometheus> {
+  static async start({ hasNativeHistograms = true, flags = [] as string[] } = {}): Promise<Prometheus> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-prometheus-"));
     writeFileSync(join(folder, "prometheus.yml"), "global: {}\n");
-    const prometheus = new Prometheus(folder, await freePort(), hasNativeHistograms);
+    const features = hasNativeHistograms ? ["--enable-feature=native-histograms"] : [];
+    const prometheus = new Prometheus(folder, await freePort(), [...features, ...flags]);
     await prometheus.restart();
     return prometheus;
+  }
+
+  get pid(): number {
+    return this.#process!.pid!;
   }
 
   /** Starts Prometheus again on the same port and with the same data. */
@@ -55,7 +64,7 @@ export class Prometheus {
       `--storage.tsdb.path=${this.#folder}/data`,
       `--web.listen-address=127.0.0.1:${this.#port}`,
       "--web.enable-remote-write-receiver",
-      ...(this.#hasNativeHistograms ? ["--enable-feature=native-histograms"] : []),
+      ...this.#flags,
       "--log.level=error",
     ];
     this.#process = spawn(BINARY!, flags, { stdio: "ignore" });
@@ -89,6 +98,12 @@ export class Prometheus {
 
   async range(query: string, start: number, end: number, step: number): Promise<Result[]> {
     return this.#request("query_range", { query, start: String(start), end: String(end), step: String(step) });
+  }
+
+  async labelValues(label: string, selector: string, start: number, end: number): Promise<string[]> {
+    const parameters = new URLSearchParams({ "match[]": selector, start: String(start), end: String(end) });
+    const response = await fetch(`${this.url}/api/v1/label/${label}/values?${parameters}`);
+    return ((await response.json()) as { data: string[] }).data;
   }
 
   /** Runs a query whose result is one number, and returns NaN if the result is empty. */

@@ -11,6 +11,7 @@ import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
+import { totalsOf } from "../../metrics/catalogue/totals.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { Sketch } from "../../metrics/sketch.ts";
@@ -34,6 +35,7 @@ export interface MetricsSources {
   viewNumber(): number;
   memberShares(): readonly MemberShare[];
   hasQuorum(): boolean;
+  otherSwarmRuns?(): number;
   readonly self: string;
   /** Returns the current measurements of the active runs. */
   measure(): readonly Measured[];
@@ -89,7 +91,7 @@ export class AgentMetrics {
   constructor(sources: MetricsSources) {
     this.#sources = sources;
     this.#startMs = sources.now();
-    this.#swarmMetrics = new SwarmMetrics(sources.self, (run) => sources.summary(run));
+    this.#swarmMetrics = new SwarmMetrics(sources.self, this.#startMs, (run) => sources.summary(run));
   }
 
   event(event: SwarmEvent): void {
@@ -110,7 +112,7 @@ export class AgentMetrics {
   }
 
   /**
-   * Gathers the thresholds of a run that has ended. A read only starts a gather for the next one, so an agent that
+   * Gathers the results of a run that has ended. A read only starts a gather for the next one, so an agent that
    * exits after the run would otherwise push no verdict, or an earlier one.
    */
   #gatherFinal(run: string): void {
@@ -174,7 +176,7 @@ export class AgentMetrics {
     for (const run of this.#details.keys()) if (!isMeasured(run) && !this.#phases.has(run)) this.#details.delete(run);
     const all = memberShares();
     const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
-    return [
+    const ofRuns = [
       ...measured.flatMap((one) => this.#runReadings(one, all.length)),
       ...[...this.#phases].flatMap(([run, { plan, series, startMs }]) =>
         isMeasured(run)
@@ -186,12 +188,16 @@ export class AgentMetrics {
       ...running.flatMap(({ assignment }) => this.#observedReadings(assignment, nowMs)),
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
-      ...this.#swarmMetrics.read(
-        measured,
-        all.map(({ member }) => member.id),
-        (run) => this.#details.get(run) ?? "full",
-        nowMs,
-      ),
+    ];
+    const exported = measured.map((one) => {
+      const { run } = one.assignment;
+      return { ...one, isLean: this.#details.get(run) === "lean", hasEnded: this.#finished.has(run) };
+    });
+    const ids = all.map(({ member }) => member.id);
+    return [
+      ...ofRuns,
+      ...totalsOf(ofRuns),
+      ...this.#swarmMetrics.read(exported, ids, nowMs),
       ...this.#swarmReadings(all, share),
       ...this.#processReadings(),
       ...this.exporterReadings.flatMap((read) => read()),
@@ -262,6 +268,7 @@ export class AgentMetrics {
       reading(M.agentInfo, 1, version),
       ...[...states].map(([state, count]) => reading(M.members, count, state)),
       reading(M.quorum, this.#sources.hasQuorum() ? 1 : 0),
+      reading(M.otherSwarmRuns, this.#sources.otherSwarmRuns?.() ?? 0),
       reading(M.share, share),
       reading(M.view, viewNumber()),
       reading(M.resplits, this.#events.get("resplit") ?? 0),

@@ -141,6 +141,12 @@ function logRemoteWriteStatus(status: SenderEvent, log: Logger): void {
       return log.error(status, "samples waited too long for the receiver and were dropped");
     case "unreported":
       return log.error(status, "further samples were dropped before this agent left");
+    case "throttled":
+      return log.warn(
+        "the receiver keeps responding with 429, so this agent skips its backlog, pushes half as often, and sends the series by request only with every sixth push; raise the receiver's quota, or use a longer --remote-write-interval or --metrics-detail lean",
+      );
+    case "unthrottled":
+      return log.info("the receiver no longer responds with 429, so this agent pushes everything again");
     case "histogramsMissing":
       return log.warn(
         status,

@@ -1,19 +1,35 @@
-// Exports the metrics that need results from the whole swarm: whether thresholds hold, what subscribers missed and,
-// at the lean detail level, requests by name. For each run, only the first agent in hash order exports them.
+// Exports the metrics that need results from the whole swarm: whether thresholds hold, what subscribers missed, the
+// durations of all requests, the final count and, in large swarms, requests by name. Each run has one reporter for
+// them, which is the first agent in hash order.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { durationsOf } from "../../core/summary/metrics.ts";
 import { firstInHashOrder } from "../../core/view/rings.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import { RUN_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
-import type { Detail } from "../../metrics/catalogue/run-readings.ts";
+import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 
 /** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
 const REFRESH_MS = 4500;
+/**
+ * A gather costs every agent time for each of its series. One that only serves the dashboards therefore waits this long
+ * for each series, which limits its cost per second. With the most series that a run can have, a graph's shortest
+ * window still holds a gather.
+ */
+const REFRESH_PER_SERIES_MS = 2.5;
+/** Up to this many agents, a dashboard can afford to add up every agent's series by request. */
+export const MERGED_ABOVE_MEMBERS = 10;
 
-export type SwarmResults = Pick<Summary, "thresholds" | "steps" | "delivery" | "metrics">;
+export type SwarmResults = Pick<Summary, "state" | "requests" | "thresholds" | "steps" | "delivery" | "metrics">;
+
+export interface ExportedRun extends Pick<Measured, "assignment" | "series"> {
+  readonly isLean: boolean;
+  /** True if this agent has finished its part of the run. */
+  readonly hasEnded: boolean;
+}
 
 const QUANTILES = [
   ["0.5", "med"],
@@ -26,68 +42,105 @@ interface CachedResults {
   gathered: SwarmResults | null;
   /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
+  /** Each bucket's highest count so far is kept for the same reason. It is null until a later reporter's first gather. */
+  highest: SketchData | null;
+  /** An earlier reporter has exported what is in `highest` and not here, and a second export would look like a burst. */
+  durations: SketchData;
+}
+
+interface RunState {
+  /** This stays true when the swarm shrinks, because the dashboards keep reading the run's merged series. */
+  isLarge: boolean;
+  hadOtherReporter: boolean;
+  /** This is null while another agent is the reporter. */
+  cached: CachedResults | null;
 }
 
 export class SwarmMetrics {
   readonly #self: string;
   readonly #summary: (run: string) => Promise<SwarmResults>;
-  readonly #cache = new Map<string, CachedResults>();
+  readonly #agentStartMs: number;
+  readonly #runs = new Map<string, RunState>();
 
-  constructor(self: string, summary: (run: string) => Promise<SwarmResults>) {
+  constructor(self: string, agentStartMs: number, summary: (run: string) => Promise<SwarmResults>) {
     this.#self = self;
+    this.#agentStartMs = agentStartMs;
     this.#summary = summary;
   }
 
   /**
    * Returns the cached swarm-wide readings of the runs that this agent exports, and refreshes them for the next read.
    */
-  read(
-    runs: readonly Measured[],
-    members: readonly string[],
-    detailOf: (run: string) => Detail,
-    nowMs: number,
-  ): Reading[] {
-    for (const run of this.#cache.keys())
-      if (!runs.some(({ assignment }) => assignment.run === run)) this.#cache.delete(run);
-    return runs.flatMap(({ assignment: { run, plan, startAtMs } }) => {
-      const isLean = detailOf(run) === "lean";
-      const isWanted =
-        isLean || plan.thresholds.length > 0 || requestsOf(plan).some(({ step }) => step.method === "SUBSCRIBE");
-      if (!isWanted || !firstInHashOrder(run, members, 1).includes(this.#self)) {
-        this.#cache.delete(run);
+  read(runs: readonly ExportedRun[], members: readonly string[], nowMs: number): Reading[] {
+    for (const run of this.#runs.keys())
+      if (!runs.some(({ assignment }) => assignment.run === run)) this.#runs.delete(run);
+    return runs.flatMap(({ assignment: { run, plan, startAtMs }, series, isLean, hasEnded }) => {
+      const state = this.#runs.getOrInsertComputed(run, () => {
+        return { isLarge: false, hadOtherReporter: this.#agentStartMs > startAtMs, cached: null };
+      });
+      state.isLarge ||= members.length > MERGED_ABOVE_MEMBERS;
+      if (!firstInHashOrder(run, members, 1).includes(this.#self)) {
+        state.hadOtherReporter ||= nowMs >= startAtMs;
+        state.cached = null;
         return [];
       }
-      const { gathered, counts } = this.#refresh(run, nowMs, nowMs >= startAtMs);
+      const cached = (state.cached ??= nothingCached(state.hadOtherReporter));
+      const isUrgent =
+        isLean || plan.thresholds.length > 0 || requestsOf(plan).some(({ step }) => step.method === "SUBSCRIBE");
+      const { gathered, counts, durations } = cached;
+      const isFinal = gathered !== null && gathered.state !== "scheduled" && gathered.state !== "running";
+      const waitMs = isUrgent || (hasEnded && !isFinal) ? 0 : REFRESH_PER_SERIES_MS * series.length;
+      if (nowMs >= startAtMs && nowMs - cached.atMs >= Math.max(REFRESH_MS, waitMs)) this.#refresh(run, cached, nowMs);
       if (gathered === null) return [];
       return [
         ...thresholdReadings(run, gathered, startAtMs),
         ...deliveryReadings(run, gathered, startAtMs),
-        ...(isLean ? requests(run, gathered, counts, startAtMs) : []),
+        { meter: M.mergedRequestDuration, labels: [run], value: durations, startMs: startAtMs },
+        ...(isLean || state.isLarge ? requests(run, gathered, counts, startAtMs) : []),
+        ...(isFinal ? finalReadings(run, gathered, startAtMs) : []),
       ];
     });
   }
 
   /** Makes the next read query the swarm for this run, however recent the last query is. */
   expire(run: string): void {
-    const cached = this.#cache.get(run);
-    if (cached !== undefined) cached.atMs = Number.NEGATIVE_INFINITY;
+    const cached = this.#runs.get(run)?.cached;
+    if (cached) cached.atMs = Number.NEGATIVE_INFINITY;
   }
 
-  #refresh(run: string, nowMs: number, hasBegun: boolean): CachedResults {
-    const cached = this.#cache.get(run) ?? { atMs: Number.NEGATIVE_INFINITY, gathered: null, counts: new Map() };
-    if (!hasBegun || nowMs - cached.atMs < REFRESH_MS) return cached;
-    const refreshed: CachedResults = { ...cached, atMs: nowMs };
-    this.#cache.set(run, refreshed);
+  #refresh(run: string, cached: CachedResults, nowMs: number): void {
+    cached.atMs = nowMs;
     this.#summary(run).then(
       (gathered) => {
-        refreshed.gathered = gathered;
+        cached.gathered = gathered;
+        addDurations(cached, durationsOf(gathered.requests));
       },
       // The query fails if the run is briefly unknown or this agent is leaving. The cached result stays until the next
       // refresh.
       () => {},
     );
-    return cached;
   }
+}
+
+function nothingCached(hadOtherReporter: boolean): CachedResults {
+  const highest = hadOtherReporter ? null : EMPTY_SKETCH;
+  return { atMs: Number.NEGATIVE_INFINITY, gathered: null, counts: new Map(), highest, durations: EMPTY_SKETCH };
+}
+
+function addDurations(cached: CachedResults, all: SketchData | undefined): void {
+  if (all === undefined) return;
+  cached.highest ??= all;
+  const added = differenceOf(all, cached.highest);
+  cached.highest = mergeSketch(cached.highest, added);
+  cached.durations = mergeSketch(cached.durations, added);
+}
+
+/** A killed agent's last push differs from what it last told its neighbours, so only this count equals the summary's. */
+function finalReadings(run: string, { requests: { total, failed } }: SwarmResults, startMs: number): Reading[] {
+  return [
+    { meter: M.finalRequests, labels: [run, "ok"], value: total - failed, startMs },
+    { meter: M.finalRequests, labels: [run, "fail"], value: failed, startMs },
+  ];
 }
 
 function thresholdReadings(run: string, { thresholds }: SwarmResults, startMs: number): Reading[] {

@@ -61,10 +61,13 @@ const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
 
 const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
+/** The exported metrics need the sketch of all requests. It stays out of the summary, which is JSON for users. */
+const DURATIONS = new WeakMap<object, () => SketchData>();
+
 export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {
   const { all } = readings.requests;
   const total = countOf(all, "count");
-  return {
+  const requests = {
     total,
     failed: countOf(all, "failed"),
     unanswered: countOf(all, "unanswered"),
@@ -72,6 +75,13 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
     bytesSent: countOf(all, "bytesSent"),
     bytesReceived: countOf(all, "bytesReceived"),
   };
+  DURATIONS.set(requests, () => sketchOf(all, "duration"));
+  return requests;
+}
+
+/** Returns the durations behind the counts that `requestsOf` has made, or undefined for counts that were copied. */
+export function durationsOf(requests: Summary["requests"]): SketchData | undefined {
+  return DURATIONS.get(requests)?.();
 }
 
 /** Returns the built-in trends, then the custom metrics, and then what each threshold with tags selects. */

@@ -2,7 +2,7 @@
 
 import { OTHER } from "../series/series.ts";
 import { overflowMeter } from "./custom.ts";
-import { type Meter, METERS } from "./meters.ts";
+import { type Meter, METERS, RUN_METERS, TOTAL_METERS } from "./meters.ts";
 import { addUp, type Reading, readingKey } from "./reading.ts";
 import { TagBudget } from "./tag-budget.ts";
 
@@ -22,8 +22,44 @@ const OPEN_METERS: ReadonlySet<Meter> = new Set(
   METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))),
 );
 
-/** Admits or refuses each series once and keeps that decision, so that counters never decrease. */
+const TOTALS: ReadonlySet<Meter> = new Set(Object.values(TOTAL_METERS));
+const MERGED: ReadonlySet<Meter> = new Set([
+  RUN_METERS.mergedRequestDuration,
+  RUN_METERS.swarmRequests,
+  RUN_METERS.swarmRequestDuration,
+]);
+
+/**
+ * Applies the limit to an agent's own series, and once more to those that it has merged for the swarm, so that neither
+ * kind displaces the other. The few totals of each run are always exported.
+ */
 export class Cardinality {
+  readonly #own: SeriesBudget;
+  readonly #merged: SeriesBudget;
+
+  constructor(maxSeries = MAX_SERIES) {
+    this.#own = new SeriesBudget(maxSeries);
+    this.#merged = new SeriesBudget(maxSeries);
+  }
+
+  /** Returns the number of readings that are currently counted under `__other__`, plus the omitted gauges. */
+  get refused(): number {
+    return this.#own.refused + this.#merged.refused;
+  }
+
+  /**
+   * Returns the readings to export, with the overflow folded into `__other__`. `weightOf` returns the number of series
+   * that a reading produces.
+   */
+  admit(readings: readonly Reading[], weightOf: (reading: Reading) => number): Reading[] {
+    const kindOf = ({ meter }: Reading) => (TOTALS.has(meter) ? "totals" : MERGED.has(meter) ? "merged" : "own");
+    const { own = [], merged = [], totals = [] } = Object.groupBy(readings, kindOf);
+    return [...this.#own.admit(own, weightOf), ...this.#merged.admit(merged, weightOf), ...totals];
+  }
+}
+
+/** Admits or refuses each series once and keeps that decision, so that counters never decrease. */
+class SeriesBudget {
   readonly #maxSeries: number;
   readonly #maxNamedSeries: number;
   readonly #tags = new TagBudget();
@@ -45,20 +81,15 @@ export class Cardinality {
   #counted = new Map<string, Reading>();
   #ended: Reading[] = [];
 
-  constructor(maxSeries = MAX_SERIES) {
+  constructor(maxSeries: number) {
     this.#maxSeries = maxSeries;
     this.#maxNamedSeries = maxSeries - RESERVED;
   }
 
-  /** Returns the number of readings that are currently counted under `__other__`, plus the omitted gauges. */
   get refused(): number {
     return this.#refused.size + this.#tags.refused + this.#omittedGauges;
   }
 
-  /**
-   * Returns the readings to export, with the overflow folded into `__other__`. `weightOf` returns the number of series
-   * that a reading produces.
-   */
   admit(readings: readonly Reading[], weightOf: (reading: Reading) => number): Reading[] {
     const present = new Set<string>();
     let used = 0;

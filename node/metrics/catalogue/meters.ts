@@ -135,13 +135,39 @@ export const RUN_METERS = {
   swarmRequests: counter(
     "swarm_requests",
     [...RUN, "request", "outcome"],
-    "Requests of the whole swarm, reported by one agent when agents omit request names; aggregate with max, not sum",
+    "Requests of the whole swarm, reported by one agent in lean detail or above ten agents; aggregate with max, not sum",
   ),
   swarmRequestDuration: gauge(
     "swarm_request_duration_seconds",
     [...RUN, "request", "quantile"],
-    "Quantiles of request duration for the whole swarm since the start of the run, reported by one agent when agents omit request names; aggregate with max",
+    "Quantiles of request duration for the whole swarm since the start of the run, reported by one agent in lean detail or above ten agents; aggregate with max",
   ),
+  mergedRequestDuration: histogram(
+    "merged_request_duration_seconds",
+    RUN,
+    "Duration of the requests of the whole swarm, reported by one agent for as long as it is the run's reporter; aggregate with sum",
+  ),
+  finalRequests: gauge(
+    "swarm_final_requests",
+    [...RUN, "outcome"],
+    "Requests in the summary of a run that has ended, reported by one agent; aggregate with max",
+  ),
+} as const satisfies Readonly<Record<string, Meter>>;
+
+/**
+ * These metrics are an agent's totals of a run. Each has the name of the metric that it adds up, with the prefix
+ * `loadswarm_agent`, because the dashboards switch between the two by that prefix.
+ */
+export const TOTAL_METERS = {
+  runStart: gauge("run_start_time_seconds", RUN, "Start time of a run since the Unix epoch"),
+  targetRate: gauge("agent_target_rate", RUN, "Iterations per second that all scenarios require of this agent"),
+  iterations: counter("agent_iterations", RUN, "Iterations started in all scenarios"),
+  iterationsDropped: counter("agent_iterations_dropped", [...RUN, "reason"], "Iterations dropped in all scenarios"),
+  requests: counter("agent_requests", [...RUN, "status_class", "outcome"], "Requests of all names that ended"),
+  requestDuration: histogram("agent_request_duration_seconds", RUN, "Duration of the requests of all names"),
+  errors: counter("agent_errors", [...RUN, "kind"], "Requests of all names that did not get a complete response"),
+  generatorVerdict: gauge("agent_generator_verdict", RUN, "The worst verdict of a load thread"),
+  threadUtilization: gauge("agent_load_thread_utilization_ratio", RUN, "Utilisation of the busiest load thread"),
 } as const satisfies Readonly<Record<string, Meter>>;
 
 /** These metrics describe the swarm as this agent sees it. */
@@ -156,6 +182,11 @@ export const SWARM_METERS = {
     "quorum",
     [],
     "1 while this agent hears a quorum of its swarm; at 0 it refuses new runs and sends no load, unless the plan has onMinority: hold",
+  ),
+  otherSwarmRuns: gauge(
+    "other_swarm_runs",
+    [],
+    "Active runs of another swarm that this agent knows of; above 0 the agents form two swarms, so stop the run if it is stuck",
   ),
   share: gauge("swarm_share_ratio", [], "Fraction of the swarm's rate that this agent sends, 0 to 1"),
   view: gauge(
@@ -271,7 +302,7 @@ export const HEALTH_METERS = {
   remoteWriteSamples: counter(
     "remote_write_samples",
     ["result"],
-    "Samples by result: sent, rejected by the receiver, or expired in the queue",
+    "Samples by result: sent, rejected by the receiver, expired in the queue, or skipped for newer ones because of its quota",
   ),
   remoteWriteRequests: counter(
     "remote_write_requests",
@@ -283,6 +314,12 @@ export const HEALTH_METERS = {
     "remote_write_highest_sent_timestamp_seconds",
     [],
     "Timestamp of the newest sample that the receiver has accepted",
+  ),
+  remoteWriteInterval: gauge("remote_write_interval_seconds", [], "Current time between two pushes"),
+  remoteWriteThrottled: gauge(
+    "remote_write_throttled",
+    [],
+    "1 while this agent sends less detail, because the receiver keeps responding with 429",
   ),
   remoteWriteRefused: gauge(
     "remote_write_series_refused",
@@ -303,6 +340,6 @@ export const HEALTH_METERS = {
 } as const satisfies Readonly<Record<string, Meter>>;
 
 /** Lists all meters in the order in which the documentation shows them. */
-export const METERS: readonly Meter[] = [RUN_METERS, SWARM_METERS, HEALTH_METERS].flatMap((group) =>
+export const METERS: readonly Meter[] = [RUN_METERS, TOTAL_METERS, SWARM_METERS, HEALTH_METERS].flatMap((group) =>
   Object.values<Meter>(group),
 );

@@ -42,12 +42,12 @@ export function labelsOf({ meter, labels, tags = [] }: Reading): Label[] {
 }
 
 /** Sums the readings that have the same meter and labels, and returns one reading for each combination. */
-export function addUp(readings: Iterable<Reading>): Reading[] {
+export function addUp(readings: Iterable<Reading>, combine = sum): Reading[] {
   const byKey = new Map<string, Reading>();
   for (const reading of readings) {
     const key = readingKey(reading.meter, reading.labels, reading.tags);
     const other = byKey.get(key);
-    byKey.set(key, other === undefined ? reading : { ...other, value: sum(other.value, reading.value) });
+    byKey.set(key, other === undefined ? reading : { ...other, value: combine(other.value, reading.value) });
   }
   return [...byKey.values()];
 }

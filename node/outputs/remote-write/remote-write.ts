@@ -2,8 +2,9 @@
 // marks all series as stale when the agent leaves.
 
 import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
-import { HEALTH_METERS as M } from "../../metrics/catalogue/meters.ts";
+import { HEALTH_METERS as M, RUN_METERS } from "../../metrics/catalogue/meters.ts";
 import { type Reading, without } from "../../metrics/catalogue/reading.ts";
+import { DETAILED_METERS } from "../../metrics/catalogue/totals.ts";
 import { untilPush } from "../../metrics/push-schedule.ts";
 import { createHttpPost, type HttpPost } from "./http-post.ts";
 import type { Protocol } from "./receiver-response.ts";
@@ -35,6 +36,12 @@ export interface RemoteWriteOptions {
 
 /** An agent that is leaving waits at most this long for the receiver. */
 const DRAIN_MS = 3000;
+/** Responses with 429 may hold up this many pushes before the agent sends less, but for no longer than a minute. */
+const MAX_HELD_PUSHES = 4;
+const MAX_HELD_MS = 60_000;
+/** A throttled agent multiplies its interval by this factor, and sends the detailed series with one push in so many. */
+const THROTTLED_FACTOR = 2;
+const PUSHES_PER_DETAIL = 6;
 
 export class RemoteWrite {
   readonly #options: RemoteWriteOptions;
@@ -47,6 +54,8 @@ export class RemoteWrite {
   #timer: NodeJS.Timeout | null = null;
   #pushes = 0;
   #isLeaving = false;
+  /** These are the readings of the last push, including those that it left out. */
+  #last: { readonly readings: readonly Reading[]; readonly isComplete: boolean } = { readings: [], isComplete: true };
 
   constructor(options: RemoteWriteOptions) {
     const { receiver, protocol, histograms, now, maxAgeMs } = options;
@@ -59,6 +68,7 @@ export class RemoteWrite {
       onEvent: (event) => this.#onSenderEvent(event),
       now,
       queue: { ...QUEUE, maxAgeMs },
+      throttledAfterMs: Math.min(MAX_HELD_MS, MAX_HELD_PUSHES * options.intervalMs),
     });
     this.#histograms = histograms;
     this.#table = new SeriesTable(options.common, histograms, this.#startMs);
@@ -76,8 +86,11 @@ export class RemoteWrite {
       ...(["sent", "rejected", "expired"] as const).map((result) =>
         reading(M.remoteWriteSamples, [result], counts[result]),
       ),
+      ...(counts.skipped === 0 ? [] : [reading(M.remoteWriteSamples, ["skipped"], counts.skipped)]),
       ...[...counts.requests].map(([code, count]) => reading(M.remoteWriteRequests, [code], count)),
       reading(M.remoteWriteQueue, [], counts.queued),
+      reading(M.remoteWriteInterval, [], this.#intervalMs() / 1000),
+      reading(M.remoteWriteThrottled, [], Number(this.#sender.isThrottled)),
       reading(M.remoteWriteRefused, [], this.#cardinality.refused),
       ...(counts.highestSentMs === 0 ? [] : [reading(M.remoteWriteHighest, [], counts.highestSentMs / 1000)]),
     ];
@@ -92,9 +105,9 @@ export class RemoteWrite {
   /** Pushes the final values and a stale marker for every series, and waits briefly for the receiver to accept them. */
   async leave(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#isLeaving = true;
     this.#push();
     const histograms = this.#histograms;
-    this.#isLeaving = true;
     const enqueueLast = (): void => {
       // In a short run the last push is also the first, so the receiver may only now have refused native histograms.
       if (this.#histograms !== histograms) this.#push();
@@ -123,8 +136,24 @@ export class RemoteWrite {
       // A classic histogram takes 14 series, so there is one per scenario instead of one per request.
       const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
       const admitted = this.#cardinality.admit(readings, (reading) => seriesOf(reading, histograms));
-      this.#sender.enqueue(this.#table.step(admitted, now()));
+      this.#keepEndedRuns(admitted);
+      const isComplete = !this.#sender.isThrottled || this.#isLeaving || this.#pushes % PUSHES_PER_DETAIL === 0;
+      this.#last = { readings: admitted, isComplete };
+      this.#sender.enqueue(this.#table.step(admitted, now(), isComplete ? undefined : DETAILED_METERS), true);
     });
+  }
+
+  /** Makes sure that the final counts of a run that `readings` no longer have are sent, whatever is skipped. */
+  #keepEndedRuns(readings: readonly Reading[]): void {
+    const runsOf = (some: readonly Reading[]) =>
+      new Set(some.filter(({ meter }) => meter === RUN_METERS.runInfo).map(({ labels }) => labels[0]));
+    if (runsOf(this.#last.readings).isSubsetOf(runsOf(readings))) return;
+    if (this.#last.isComplete) this.#sender.keepNewest();
+    else this.#sender.enqueue(this.#table.step(this.#last.readings, this.#options.now()));
+  }
+
+  #intervalMs(): number {
+    return this.#options.intervalMs * (this.#sender.isThrottled ? THROTTLED_FACTOR : 1);
   }
 
   #guarded(work: () => void): void {
@@ -137,8 +166,7 @@ export class RemoteWrite {
 
   /** Schedules the next push at this agent's fixed offset within the interval. */
   #schedule(): void {
-    const { intervalMs, common } = this.#options;
-    const waitMs = untilPush(Date.now(), intervalMs, common[1] ?? "");
+    const waitMs = untilPush(Date.now(), this.#intervalMs(), this.#options.common[1] ?? "");
     this.#timer = setTimeout(() => {
       this.#push();
       this.#schedule();

@@ -12,6 +12,8 @@ export interface Push {
   readonly bodies: Readonly<Partial<Record<Protocol, Uint8Array>>>;
   readonly samples: number;
   readonly histograms: number;
+  /** True if a later push has all of this one's counts, so that skipping it loses only resolution. */
+  isSkippable?: boolean;
 }
 
 export interface QueueLimits {
@@ -86,6 +88,22 @@ export class SendQueue {
     const kept = this.#pushes.findIndex((push) => nowMs - push.atMs <= this.#limits.maxAgeMs);
     const count = kept === -1 ? this.#pushes.length : kept;
     return Array.from({ length: count }, () => this.shift()!);
+  }
+
+  /** Removes and returns the skippable pushes, except for the newest. */
+  skipBacklog(): Push[] {
+    const newest = this.#pushes.findLast((push) => push.isSkippable);
+    const isSkipped = (push: Push): boolean => push.isSkippable === true && push !== newest;
+    const skipped = this.#pushes.filter(isSkipped);
+    this.#pushes = this.#pushes.filter((push) => !isSkipped(push));
+    for (const push of skipped) this.#bytes -= sizeBytes(push);
+    return skipped;
+  }
+
+  /** Protects the newest skippable push from `skipBacklog`. */
+  keepNewest(): void {
+    const newest = this.#pushes.findLast((push) => push.isSkippable);
+    if (newest !== undefined) newest.isSkippable = false;
   }
 
   /** Discards the bodies for the other protocol version once the receiver's version is known. */

@@ -13,6 +13,7 @@ import {
 import { QUEUE, type Push, type QueueLimits, SendQueue } from "./send-queue.ts";
 import type { Batch } from "./series-table.ts";
 import { compress } from "./snappy.ts";
+import { Throttling } from "./throttling.ts";
 import { withoutHistograms } from "./without-histograms.ts";
 
 /** Sends one body. The promise rejects if no response arrives or if `signal` aborts the request. */
@@ -30,6 +31,7 @@ export type SenderEvent =
       readonly since: number;
     }
   | { readonly kind: "expired"; readonly samples: number; readonly since: number }
+  | { readonly kind: "throttled" | "unthrottled" }
   | { readonly kind: "histogramsMissing"; readonly histograms: number }
   | { readonly kind: "histogramsOff"; readonly histograms: number }
   /** The agent is leaving, and these points were dropped since the last warning about them. */
@@ -44,6 +46,8 @@ export interface SenderOptions {
   readonly backoff?: BackoffLimits;
   /** The maximum pause between two pushes while a backlog is being sent. */
   readonly drainPauseMs?: number;
+  /** When responses with 429 have held up the queue for this long, it skips to its newest push. By default it never does. */
+  readonly throttledAfterMs?: number;
   readonly now?: () => number;
   readonly random?: () => number;
 }
@@ -65,6 +69,7 @@ export interface SenderCounts {
   readonly sent: number;
   readonly rejected: number;
   readonly expired: number;
+  readonly skipped: number;
   readonly requests: ReadonlyMap<string, number>;
   readonly queued: number;
   readonly highestSentMs: number;
@@ -75,7 +80,8 @@ export class RemoteWriteSender {
   readonly #queue: SendQueue;
   readonly #now: () => number;
   readonly #random: () => number;
-  readonly #points = { sent: 0, rejected: 0, expired: 0 };
+  readonly #points = { sent: 0, rejected: 0, expired: 0, skipped: 0 };
+  readonly #throttling: Throttling;
   readonly #requests = new Map<string, number>();
   readonly #lastWarnings = new Map<SenderEvent["kind"], { atMs: number; suppressed: number }>();
   readonly #abort = new AbortController();
@@ -104,6 +110,7 @@ export class RemoteWriteSender {
   constructor(options: SenderOptions) {
     this.#options = options;
     this.#queue = new SendQueue(options.queue ?? QUEUE);
+    this.#throttling = new Throttling(options.throttledAfterMs ?? Number.POSITIVE_INFINITY);
     this.#now = options.now ?? Date.now;
     this.#random = options.random ?? Math.random;
     this.#protocol = options.protocol === "auto" ? null : options.protocol;
@@ -118,14 +125,24 @@ export class RemoteWriteSender {
     };
   }
 
+  /** True while the receiver is over its quota. */
+  get isThrottled(): boolean {
+    return this.#throttling.isOn;
+  }
+
+  /** Makes sure that the newest push is not skipped, because no later one will have its counts. */
+  keepNewest(): void {
+    this.#queue.keepNewest();
+  }
+
   /** Encodes a batch and queues it for sending. */
-  enqueue(batch: Batch): void {
+  enqueue(batch: Batch, isSkippable = false): void {
     if (batch.entries.length === 0) return;
     const bodies: Partial<Record<Protocol, Uint8Array>> = {};
     if (this.#protocol !== "2.0") bodies["1.0"] = compress(encodeV1(batch));
     if (this.#protocol !== "1.0") bodies["2.0"] = compress(encodeV2(batch));
     const { atMs, samples, histograms } = batch;
-    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms }, this.#isInFlight));
+    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms, isSkippable }, this.#isInFlight));
     if (!this.#isRunning) this.#running = this.#run();
   }
 
@@ -176,7 +193,10 @@ export class RemoteWriteSender {
     try {
       for (;;) {
         this.#expired(this.#queue.expire(this.#now()));
+        if (this.#throttling.isBehind)
+          for (const { samples, histograms } of this.#queue.skipBacklog()) this.#points.skipped += samples + histograms;
         const push = this.#queue.head;
+        if (push === null && this.#throttling.caughtUp(this.#now())) this.#options.onEvent({ kind: "unthrottled" });
         if (push === null || this.#abort.signal.aborted) return;
         if (this.#areHistogramsOff && push.histograms > 0) {
           this.#dropHistograms(push);
@@ -207,7 +227,10 @@ export class RemoteWriteSender {
     if (this.#queue.head !== push) return 0;
     if (response instanceof Error) return this.#failed(response.message, null);
     const outcome = classifyResponse(response, protocol, push.samples, push.histograms, this.#now());
-    if (outcome.kind === "retry") return this.#failed(`${response.status} ${response.body}`.trim(), outcome.afterMs);
+    const isOverQuota = response.status === 429;
+    if (isOverQuota && this.#throttling.refused(this.#now())) this.#options.onEvent({ kind: "throttled" });
+    if (outcome.kind === "retry")
+      return this.#failed(`${response.status} ${response.body}`.trim(), outcome.afterMs, isOverQuota);
     if (outcome.kind === "histogramsOff") {
       this.#areHistogramsOff = true;
       this.#options.onEvent({ kind: "histogramsOff", histograms: push.histograms });
@@ -285,8 +308,9 @@ export class RemoteWriteSender {
     this.#options.onEvent({ kind: "protocol", protocol, isFallback });
   }
 
-  #failed(reason: string, retryAfterMs: number | null): number {
-    if (this.#failingSinceMs === null) {
+  #failed(reason: string, retryAfterMs: number | null, isOverQuota = false): number {
+    // Under a quota, failures and successes alternate, and the log has already said why.
+    if (this.#failingSinceMs === null && !(isOverQuota && this.isThrottled)) {
       this.#failingSinceMs = this.#now();
       this.#options.onEvent({ kind: "failing", reason, keepsMs: (this.#options.queue ?? QUEUE).maxAgeMs });
     }

@@ -88,13 +88,15 @@ export class SeriesTable {
    * Returns the batch for `nowMs`. If the clock has stepped back, the batch is dated 1 ms after the previous one,
    * because receivers refuse out-of-order samples. A new counter or histogram also gets a zero at its start, so that
    * its first value counts as an increase. A series without a reading is marked stale. If a series has two readings,
-   * only the first is used, because a duplicate would make receivers refuse the whole push.
+   * only the first is used, because a duplicate would make receivers refuse the whole push. The series of `paused`
+   * meters get neither a point nor a stale marker.
    */
-  step(readings: readonly Reading[], nowMs: number): Batch {
+  step(readings: readonly Reading[], nowMs: number, paused?: ReadonlySet<Meter>): Batch {
     const atMs = Math.max(Math.floor(nowMs), this.#lastMs + 1);
     const entries: Entry[] = [];
     for (const reading of readings) {
       const { meter, labels, value } = reading;
+      if (paused?.has(meter)) continue;
       const key = readingKey(meter, labels, reading.tags);
       if (typeof value === "number") this.#add(entries, atMs, key, reading, meter.name, null, value);
       else if (this.#mode === "native")
@@ -104,7 +106,7 @@ export class SeriesTable {
           this.#add(entries, atMs, `${key}\u0000${suffix}${le ?? ""}`, reading, meter.name + suffix, le, number);
     }
     for (const [key, known] of this.#known) {
-      if (known.atMs === atMs) continue;
+      if (known.atMs === atMs || paused?.has(known.series.meter)) continue;
       entries.push({ series: known.series, points: [{ atMs, value: STALE }] });
       this.#known.delete(key);
     }

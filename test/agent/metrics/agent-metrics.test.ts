@@ -91,7 +91,7 @@ beforeEach(() => {
     summary: async (run) => {
       asked.push(run);
       const thresholds = [{ metric: "http_req_failed", expression: "rate<0.1", ok: asked.length > 1, value: 0.2 }];
-      return { thresholds, steps };
+      return { state: "running", thresholds, steps };
     },
   });
 });
@@ -284,7 +284,7 @@ describe("in a large swarm", () => {
     members = 1;
     running = [measured("small")];
     await gathered();
-    assert.deepEqual([asked, values("loadswarm_swarm_requests_total")], [[], []]);
+    assert.deepEqual(values("loadswarm_swarm_requests_total"), []);
   });
 });
 
@@ -332,7 +332,7 @@ it("an agent exports at most 250 series for a run of 20 requests, a quarter of w
     metrics.event({ type, atMs: START, member: "m9", name: "nine" });
   for (const state of ["scheduled", "running", "finished"] as const)
     metrics.event({ type: "run", atMs: START, run: "large", state });
-  // The push adds 10 series of its own: samples by three results, responses by two codes, and five others.
-  const series = metrics.read().length + 10;
+  // The push adds 12 series of its own: samples by three results, responses by two codes, and seven others.
+  const series = metrics.read().length + 12;
   assert.ok(series > 130 && series <= 250, `${series} series`);
 });

@@ -25,14 +25,14 @@ async function queryDashboards({ prometheus, base, run }: PreviewScenario): Prom
   const from = run.startS - BEFORE_S;
   const to = run.endS + AFTER_S;
   const windows: Readonly<Record<string, readonly [variables: Readonly<Record<string, string>>, from: number]>> = {
-    "run-overview": [{ run_id: run.run, counter: "none", gauge: "none", rate: "none", trend: "none" }, from],
+    "run-overview": [{ run_id: run.run }, from],
     "swarm-health": [{}, from],
     "run-comparison": [
       { base: base.run, run_id: run.run, shift: String(Math.round(run.startS - base.startS)) },
       base.startS - BEFORE_S,
     ],
     // The preview run lasts minutes instead of hours, so the window and the step are scaled down.
-    endurance: [{ run_id: run.run, window: "45s", step: "15s" }, from],
+    endurance: [{ run_id: run.run, window: "60s", step: "20s" }, from],
   };
   const dashboards: Record<string, DashboardData> = {};
   for (const name of PICTURED) {

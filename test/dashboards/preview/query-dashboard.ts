@@ -1,16 +1,15 @@
 // Runs a dashboard's queries against Prometheus with the steps, windows and variables that Grafana would use.
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
+import { DashboardView, interpolate } from "../../support/grafana.ts";
 import type { Prometheus, Result } from "../../support/prometheus.ts";
-import { annotationsOf, panelsOf, resolve } from "../queries.ts";
+import type { panelsOf } from "../queries.ts";
 
 /** The preview run sends only HTTP, so the protocols dashboard would be empty and has no picture. */
 export const PICTURED = ["run-overview", "swarm-health", "run-comparison", "endurance"];
 
-/** The query step matches the five-second interval of the panels. */
+/** The pictures have a point at every multiple of this time, which is the shortest step of a query. */
 const STEP_S = 5;
-/** Grafana's `$__rate_interval` is four times the panel's interval when the panel is zoomed in. */
-const RATE_INTERVAL = "20s";
 /** Lines are sorted by legend, so that the pictures do not depend on the order of Prometheus' results. */
 const byLegend = (a: { legend: string }, b: { legend: string }): number => (a.legend < b.legend ? -1 : 1);
 
@@ -61,24 +60,24 @@ export async function queryDashboard(
 ): Promise<DashboardData> {
   const start = Math.ceil(from / STEP_S) * STEP_S;
   const times = Array.from({ length: Math.floor((to - start) / STEP_S) + 1 }, (_, i) => start + i * STEP_S);
-  const values = { ...variables, __rate_interval: RATE_INTERVAL, __range: `${Math.ceil(to - from)}s` };
-  const range = (expr: string) => prometheus.range(resolve(expr, values), times[0]!, times.at(-1)!, STEP_S);
+  const view = await DashboardView.open(dashboard, prometheus, from, to, variables);
   const colours = new Map((dashboard.annotations.list ?? []).map(({ name, iconColor }) => [name, iconColor]));
   const marks: Mark[] = [];
-  for (const { panel: name, expr } of annotationsOf(dashboard)) {
-    marks.push({ name, colour: colours.get(name) ?? "gray", times: beginnings(await range(expr)) });
+  for (const one of view.annotations) {
+    const { stepS } = view.prepare(one, one.targets[0]);
+    const times = beginnings(await view.query(one, one.targets[0]), stepS);
+    marks.push({ name: one.title, colour: colours.get(one.title) ?? "gray", times });
   }
   const panels: PanelData[] = [];
-  for (const panel of panelsOf(dashboard)) {
-    const now = (expr: string) => prometheus.query(resolve(expr, values), to);
+  for (const panel of foldedPanelsOf(dashboard)) {
     panels.push({
-      panel: { ...panel, title: resolve(panel.title, values) },
+      panel: { ...panel, title: interpolate(panel.title, view.values) },
       lines: [],
       cells: [],
       number: null,
       rows: [],
       columns: [],
-      ...(await queryPanel(panel, range, now, times)),
+      ...(await queryPanel(panel, view, times)),
     });
   }
   const shown = Object.entries(variables).map(([name, value]) => [name, value] as const);
@@ -92,23 +91,32 @@ export async function queryDashboard(
   };
 }
 
-type RunQuery = (expr: string) => Promise<Result[]>;
+/** Returns the rows and the open panels. Those below a collapsed row move up, as they do in Grafana. */
+function foldedPanelsOf({ panels }: Dashboard): PanelData["panel"][] {
+  let hiddenRows = 0;
+  return panels.map((panel) => {
+    const { gridPos, title, panels: inside = [] } = panel;
+    const y = gridPos.y - hiddenRows;
+    if (inside.length === 0) return { ...panel, gridPos: { ...gridPos, y } };
+    hiddenRows += Math.max(...inside.map(({ gridPos: { y, h } }) => y + h)) - gridPos.y - 1;
+    return { ...panel, title: `› ${title} (${inside.length} panels)`, gridPos: { ...gridPos, y } };
+  });
+}
 
 async function queryPanel(
-  { type, targets = [] }: PanelData["panel"],
-  range: RunQuery,
-  now: RunQuery,
+  panel: PanelData["panel"],
+  view: DashboardView,
   times: readonly number[],
 ): Promise<Partial<PanelData>> {
+  const { type, targets = [] } = panel;
   const responses: (readonly [legend: string, results: readonly Result[]])[] = [];
-  const runQuery = type === "stat" || type === "table" ? now : range;
-  for (const { expr, legendFormat = "" } of targets) responses.push([legendFormat, await runQuery(expr)]);
+  for (const target of targets) responses.push([target.legendFormat ?? "", await view.query(panel, target)]);
   const results = responses.flatMap(([, results]) => results);
   switch (type) {
     case "timeseries":
       return {
         lines: responses.flatMap(([legend, results]) =>
-          results.map((one) => lineOf(one, legend, times)).sort(byLegend),
+          results.map((one) => lineOf(one, legend, times, view.prepare(panel, targets[0]).stepS)).sort(byLegend),
         ),
       };
     case "heatmap":
@@ -120,10 +128,16 @@ async function queryPanel(
   }
 }
 
-function lineOf({ metric, values = [] }: Result, legendFormat: string, times: readonly number[]): Line {
+function lineOf({ metric, values = [] }: Result, legendFormat: string, times: readonly number[], stepS: number): Line {
   const at = new Map(values.map(([time, text]) => [time, Number(text)]));
   const legend = legendFormat.replace(/\{\{(\w+)\}\}/g, (_, label: string) => metric[label] ?? "");
-  return { legend, values: times.map((time) => finite(at.get(time))) };
+  // A query with a longer step has no value at some of the times, so its line goes straight through them.
+  const valueAt = (time: number) => {
+    const past = time % stepS;
+    const before = at.get(time - past);
+    return past === 0 ? before : before + ((at.get(time - past + stepS) - before) * past) / stepS;
+  };
+  return { legend, values: times.map((time) => finite(valueAt(time))) };
 }
 
 function cellsOf({ histograms = [] }: Result): Cell[] {
@@ -155,11 +169,11 @@ function tableOf(responses: readonly (readonly [string, readonly Result[]])[]): 
 }
 
 /** Returns the times of annotation marks. Consecutive points become a single mark at the first of them. */
-export function beginnings(results: readonly Result[]): number[] {
+export function beginnings(results: readonly Result[], stepS = STEP_S): number[] {
   const times = new Set<number>();
   for (const { values = [] } of results) {
     values.forEach(([time], i) => {
-      if (i === 0 || time - values[i - 1]![0] > STEP_S) times.add(time);
+      if (i === 0 || time - values[i - 1]![0] > stepS) times.add(time);
     });
   }
   return [...times].sort((a, b) => a - b);

@@ -183,7 +183,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   function queryOf(run: string, expr: string, window = "5s"): string {
-    const chosen = { counter: "orders", gauge: "depth", rate: "hits", trend: "profit" };
+    const chosen = { counter: "orders", gauge: "depth", rate: "hits", trend: "profit", trend_ending: "." };
     return resolve(expr, { ...chosen, run_id: runs[run].summary.run, __rate_interval: window, __range: "5m" });
   }
 

@@ -1,0 +1,121 @@
+// Imitates how Grafana opens a dashboard: it evaluates the variables, and gives each query its step and its windows.
+// The rules are those of Grafana's Prometheus data source (pkg/promlib/models/query.go).
+
+import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
+import type { Prometheus, Result } from "./prometheus.ts";
+
+export interface Target {
+  readonly expr: string;
+  readonly interval?: string;
+  readonly instant?: boolean;
+  readonly legendFormat?: string;
+}
+
+export interface Panel {
+  readonly title: string;
+  readonly interval?: string;
+  readonly maxDataPoints?: number;
+  readonly gridPos?: { readonly w: number };
+  readonly targets?: readonly Target[];
+}
+
+interface Variable {
+  readonly name: string;
+  readonly type: string;
+  readonly query: string | { readonly query: string };
+  readonly regex?: string;
+  readonly sort?: number;
+}
+
+/** A graph gets one point for each pixel of its width on a screen of this width. */
+const SCREEN_PX = 1920;
+const GRID_COLUMNS = 24;
+/** Grafana assumes this scrape interval for a query that names none. */
+const DEFAULT_SCRAPE_S = 15;
+/** Grafana rounds a step to the nearest of these. */
+const STEPS_S = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1200, 1800, 3600];
+const UNITS_S: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
+
+export const secondsOf = (duration: string): number => parseFloat(duration) * UNITS_S[duration.at(-1)!]!;
+
+export function interpolate(text: string, values: Readonly<Record<string, string>>): string {
+  return text.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced, bare) => values[braced ?? bare] ?? all);
+}
+
+export class DashboardView {
+  readonly values: Record<string, string>;
+  /** These are the choices of each variable that has a query, in the order of its menu. */
+  readonly choices: Record<string, string[]> = {};
+  /** The panels of collapsed rows are not among these. */
+  readonly openPanels: readonly Panel[];
+  /** Each annotation is queried like a graph as wide as the screen. */
+  readonly annotations: readonly Panel[];
+  readonly #prometheus: Prometheus;
+  readonly #fromS: number;
+  readonly #toS: number;
+
+  private constructor(dashboard: Dashboard, prometheus: Prometheus, fromS: number, toS: number) {
+    this.#prometheus = prometheus;
+    this.#fromS = fromS;
+    this.#toS = toS;
+    this.values = { __range: `${Math.round(toS - fromS)}s` };
+    this.openPanels = ((dashboard.panels ?? []) as unknown as Panel[]).filter(({ targets }) => targets !== undefined);
+    this.annotations = (dashboard.annotations.list ?? []).flatMap(({ name, expr, step }) =>
+      expr === undefined ? [] : { title: name, targets: [{ expr, interval: step ?? "" }] },
+    );
+  }
+
+  /** Each variable takes its first choice, unless `chosen` has a value for it. Times are in seconds since the epoch. */
+  static async open(
+    dashboard: Dashboard,
+    prometheus: Prometheus,
+    fromS: number,
+    toS: number,
+    chosen: Readonly<Record<string, string>> = {},
+  ): Promise<DashboardView> {
+    const view = new DashboardView(dashboard, prometheus, fromS, toS);
+    for (const variable of (dashboard.templating.list ?? []) as unknown as Variable[]) {
+      const { name, type, query } = variable;
+      if (type === "query") view.choices[name] = await view.#choicesOf(variable);
+      view.values[name] = chosen[name] ?? (type === "textbox" ? String(query) : (view.choices[name]?.[0] ?? ""));
+    }
+    return view;
+  }
+
+  /** Returns the step of a query, and its text with all variables replaced. */
+  prepare(panel: Panel, { expr, interval = "" }: Target): { expr: string; stepS: number } {
+    const seconds = (text = ""): number | null => (text === "" ? null : secondsOf(interpolate(text, this.values)));
+    const points = panel.maxDataPoints ?? (SCREEN_PX * (panel.gridPos?.w ?? GRID_COLUMNS)) / GRID_COLUMNS;
+    const exactS = (this.#toS - this.#fromS) / points;
+    const roundedS = STEPS_S.find((step, i) => exactS <= (step + (STEPS_S[i + 1] ?? Infinity)) / 2)!;
+    const panelStepS = Math.max(roundedS, seconds(panel.interval) ?? 0);
+    const scrapeS = seconds(interval) ?? DEFAULT_SCRAPE_S;
+    const __rate_interval = `${Math.max(panelStepS + scrapeS, 4 * scrapeS)}s`;
+    const stepS = Math.max(roundedS, seconds(interval) ?? seconds(panel.interval) ?? DEFAULT_SCRAPE_S);
+    return { expr: interpolate(expr, { ...this.values, __rate_interval }), stepS };
+  }
+
+  query(panel: Panel, target: Target): Promise<Result[]> {
+    const { expr, stepS } = this.prepare(panel, target);
+    if (target.instant) return this.#prometheus.query(expr, this.#toS);
+    const aligned = (atS: number): number => Math.floor(atS / stepS) * stepS;
+    return this.#prometheus.range(expr, aligned(this.#fromS), aligned(this.#toS), stepS);
+  }
+
+  async #choicesOf({ query, regex = "", sort = 0 }: Variable): Promise<string[]> {
+    const texts = await this.#textsOf(interpolate(typeof query === "string" ? query : query.query, this.values));
+    const pattern = new RegExp(regex.slice(1, -1) || "(.*)");
+    const choices = [...new Set(texts.flatMap((text) => pattern.exec(text)?.[1] ?? []))];
+    return sort === 0 ? choices : sort === 1 ? choices.sort() : choices.sort().reverse();
+  }
+
+  async #textsOf(query: string): Promise<string[]> {
+    const [, selector, label] = /^label_values\((.+), (\w+)\)$/.exec(query) ?? [];
+    if (label !== undefined) return this.#prometheus.labelValues(label, selector!, this.#fromS, this.#toS);
+    const results = await this.#prometheus.query(/^query_result\((.+)\)$/.exec(query)![1]!, this.#toS);
+    return results.map(({ metric: { __name__ = "", ...labels }, value }) => {
+      const pairs = Object.entries(labels).map(([name, text]) => `${name}="${text}"`);
+      return `${__name__}{${pairs.join(", ")}} ${value![1]} ${value![0] * 1000}`;
+    });
+  }
+}
