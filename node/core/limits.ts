@@ -215,6 +215,11 @@ export const FLUSH_SOON_MS = 5;
  * a host that barely copes with normal operation would never recover.
  */
 export const FLUSH_LATE_FACTOR = 4;
+/**
+ * Up to this many members do without that backoff while shares move gracefully during a run, so that the view is
+ * acknowledged in time. A larger swarm on a busy host could not afford the frames.
+ */
+export const MAX_HURRIED_MEMBERS = 16;
 
 /**
  * In idle mode, all members send heartbeats and gossip once in this many windows, at the same instant. A larger value

@@ -11,7 +11,7 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
-import { LEASE_WINDOWS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
+import { LEASE_WINDOWS, MAX_HURRIED_MEMBERS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import type { Promises } from "../stable-state.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
@@ -383,6 +383,16 @@ export class Agreement {
       this.#ballots.hasUpdates() ||
       this.#suspicions.hasUpdates()
     );
+  }
+
+  /**
+   * Returns true while a small swarm with a run carries out a join, a leave or a new weight, until that view takes effect.
+   * It is false while a member is excluded.
+   */
+  isMovingShares(nowMs: number): boolean {
+    if (!this.#needsLease || this.view.size > MAX_HURRIED_MEMBERS) return false;
+    const isChanging = !this.#requests.areNone() || nowMs < startOf(this.view.fromWindow);
+    return isChanging && isEmpty(this.#suspicions.excluded());
   }
 
   /** Returns true if input has arrived that no turn has evaluated yet. */

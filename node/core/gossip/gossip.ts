@@ -295,13 +295,13 @@ export class Gossip {
       this.#flushAtMs = Number.POSITIVE_INFINITY;
     }
     const soonMs = localMs + FLUSH_SOON_MS;
-    const everyMs = isUrgent ? this.#batchMs : QUIET_FLUSH_MS;
+    // Such a view takes effect at a fixed time, and load is lost unless every member has acknowledged it by then.
+    const isHurried = this.#membership.agreement.isMovingShares(this.#time.swarmMs(localMs));
+    const batchMs = isHurried ? FLUSH_MS : this.#batchMs;
+    const everyMs = isUrgent || isHurried ? batchMs : QUIET_FLUSH_MS;
     if (hasUpdates) this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(this.#flushedMs + everyMs, soonMs));
     if (!this.#membership.agreement.isUndecided()) return;
-    this.#flushAtMs = Math.min(
-      this.#flushAtMs,
-      Math.max(Math.max(this.#flushedMs, this.#checkedMs) + this.#batchMs, soonMs),
-    );
+    this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(Math.max(this.#flushedMs, this.#checkedMs) + batchMs, soonMs));
   }
 
   /** Sends pending updates at once, regardless of the flush schedule. */
