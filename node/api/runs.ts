@@ -4,6 +4,7 @@ import type { FastifyInstance } from "fastify";
 import type { Agent, Published } from "../agent/agent.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
+import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
@@ -20,8 +21,19 @@ const PUBLISH_HEADERS = {
       maxLength: 400,
       description: "A permit signed by an operator; required by agents started with --operators",
     },
+    "loadswarm-origins": {
+      type: "string",
+      description: "The origins that a script will use, separated by spaces; the agent must allow them",
+    },
   },
 } as const;
+
+function originsOf(header: string | null): string[] {
+  const origins = header?.split(" ") ?? [];
+  if (origins.length <= LIMITS.targets && origins.every((origin) => URL.parse(origin)?.hostname)) return origins;
+  const message = `Loadswarm-Origins must list at most ${LIMITS.targets} URLs`;
+  throw new LoadswarmError("USAGE", message, "separate them with spaces");
+}
 
 export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl: string | null): void {
   server.post(
@@ -40,7 +52,12 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         throw new LoadswarmError("PLAN_TOO_LARGE", "the plan is larger than 1 MiB", "reduce its data");
       }
       const header = (name: string) => (typeof request.headers[name] === "string" && request.headers[name]) || null;
-      const published = await agent().publish(text, idempotencyKeyOf(request), header("loadswarm-permit"));
+      const published = await agent().publish(
+        text,
+        idempotencyKeyOf(request),
+        header("loadswarm-permit"),
+        originsOf(header("loadswarm-origins")),
+      );
       if (!published.ok) {
         // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
         const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
