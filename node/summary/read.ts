@@ -112,6 +112,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     coverage: v.number(),
     shortOfCpu: v.exactOptional(v.array(v.string())),
   }),
+  unreported: v.exactOptional(v.array(v.object({ agent: v.string(), afterSeconds: amount, maxSeconds: amount }))),
   members: v.exactOptional(v.array(v.object({ id: v.string(), load: amount, generator: verdict }))),
   iterations,
   vuTime: v.exactOptional(v.object({ plannedSeconds: amount, lostSeconds: amount })),

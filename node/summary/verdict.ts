@@ -56,6 +56,7 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   "from another run": () => "messages of another run arrived",
   "not followed": () => "a subscriber joined late or left early",
   "short of CPU": ({ agents }) => `${counted(agents.shortOfCpu!.length, "agent")} ran short of CPU`,
+  "results missing": ({ unreported }) => `the last results of ${counted(unreported!.length, "agent")} are missing`,
   "not ready": ({ unready }) => `${listedAgentsText(unready!)} sent no load for a time`,
   "iterations failed": () => "iterations ended early",
   "limited by the plan": () => "the plan's limits dropped iterations",

@@ -30,6 +30,7 @@ const EXPLAINERS = {
   "from another run": foreignMessages,
   "not followed": unobservedMessages,
   "short of CPU": shortOfCpu,
+  "results missing": unreportedResults,
   "not ready": unreadyAgents,
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
@@ -137,6 +138,18 @@ function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
   const who = `${names.length === 1 ? "agent" : "agents"} ${names.slice(0, MAX_NAMED).join(", ")}${more}`;
   return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
+}
+
+function unreportedResults({ unreported = [] }: Summary): string[] {
+  if (unreported.length === 0) return [];
+  const periods = unreported
+    .slice(0, MAX_NAMED)
+    .map(
+      ({ agent, afterSeconds, maxSeconds }) =>
+        `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)}`,
+    );
+  const more = unreported.length > MAX_NAMED ? `, and those of ${unreported.length - MAX_NAMED} more` : "";
+  return [`no figure has the requests that lost agents sent after their last report: ${periods.join(", ")}${more}`];
 }
 
 /** A table that ran out is missing load, and is explained there. */

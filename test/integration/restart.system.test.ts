@@ -51,7 +51,9 @@ describe("a run whose agents are killed", () => {
       const { stdout: status } = await loadswarm("status", "--to", restarted[0].api);
       assert.doesNotMatch(status, /no quorum|two swarms/);
       await stop(survivor);
-      const { agents, unreported, requests, iterations } = JSON.parse((await command).stdout);
+      const { stdout, stderr } = await command;
+      const { agents, unreported, requests, iterations } = JSON.parse(stdout);
+      assert.match(stderr, /^results missing: /m);
       assert.equal(new Set(numbers).size, numbers.length, "numbers were sent twice");
       assert.deepEqual([agents.lost, unreported.length], [3, 3]);
       // What the summary lacks is within what it admits.
