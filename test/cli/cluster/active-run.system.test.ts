@@ -52,7 +52,7 @@ it("names the flag of up or the chart's value that lifts a refusal", async () =>
 
 it("keeps a run from a change that would ruin it, and gives its command the whole result before down removes the agents", async (t) => {
   const url = `http://127.0.0.1:${target.address().port}/`;
-  const follower = cluster.start(["publish", url, "--rate", "20", "-d", "10m", "--json", "-", "--to", ...SWARM]);
+  const follower = cluster.start(["publish", url, "--rate", "20", "-d", "10m", "--json", "-", "--to", agent.apiUrl]);
   await until("the run sends", () => hits > 0);
 
   await t.test("up and down refuse, and advise a stop in the same cluster", async () => {

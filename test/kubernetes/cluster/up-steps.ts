@@ -129,7 +129,7 @@ export function restarts(): void {
     };
     const { code, stdout, summary, hits } = await bed.during(agents, kill, true);
     assert.deepEqual([code, summary.agents.lost, twice(hits, 0, Infinity)], [111, 2, 0], stdout);
-    assert.deepEqual(summary.agents.unreported?.map(({ agent }) => agent).sort(), killed.toSorted());
+    assert.deepEqual(summary.unreported?.map(({ agent }) => agent).sort(), killed.toSorted());
     await kubectl(`wait --for=condition=Ready --timeout=60s pod/${killed[0]}`);
     const status = await bed.cluster.run(`loadswarm status --to k8s://loadswarm/${killed[0]}`);
     assert.match(status, new RegExp(`^\\* ${killed[0]} `, "m"));
