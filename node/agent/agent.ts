@@ -670,6 +670,7 @@ export class Agent {
       viewNumber: () => this.#shell.machine.view().number,
       memberShares: () => this.#shell.machine.memberShares(),
       hasQuorum: () => this.hasQuorum(),
+      otherSwarmRuns: () => this.otherSwarmRuns(),
       measure: () => this.#engine.measure(),
       network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),

@@ -35,7 +35,7 @@ export interface MetricsSources {
   viewNumber(): number;
   memberShares(): readonly MemberShare[];
   hasQuorum(): boolean;
-  otherSwarmRuns?(): number;
+  otherSwarmRuns(): number;
   readonly self: string;
   /** Returns the current measurements of the active runs. */
   measure(): readonly Measured[];
@@ -268,7 +268,7 @@ export class AgentMetrics {
       reading(M.agentInfo, 1, version),
       ...[...states].map(([state, count]) => reading(M.members, count, state)),
       reading(M.quorum, this.#sources.hasQuorum() ? 1 : 0),
-      reading(M.otherSwarmRuns, this.#sources.otherSwarmRuns?.() ?? 0),
+      reading(M.otherSwarmRuns, this.#sources.otherSwarmRuns()),
       reading(M.share, share),
       reading(M.view, viewNumber()),
       reading(M.resplits, this.#events.get("resplit") ?? 0),

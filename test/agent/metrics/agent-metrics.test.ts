@@ -70,6 +70,7 @@ beforeEach(() => {
     clockOffsetMs: () => 0,
     viewNumber: () => 4,
     hasQuorum: () => true,
+    otherSwarmRuns: () => 2,
     memberShares: () => Array.from({ length: members }, (_, i) => memberShare(`m${i}`)),
     measure: () => running,
     network: () => ({
@@ -108,6 +109,7 @@ it("the state of the swarm is exported", () => {
   assert.deepEqual(values("loadswarm_swarm_members"), [["alive", 3]]);
   assert.deepEqual(values("loadswarm_swarm_share_ratio"), [[0.25]]);
   assert.deepEqual(values("loadswarm_swarm_view_id"), [[4]]);
+  assert.deepEqual(values("loadswarm_other_swarm_runs"), [[2]]);
   assert.deepEqual(values("loadswarm_swarm_resplits_total"), [[1]]);
   assert.deepEqual(values("loadswarm_swarm_events_total"), [
     ["resplit", 1],
