@@ -14,7 +14,7 @@ export interface Sample extends Readonly<Record<HistogramMode, readonly Result[]
 }
 
 const STEPS = { browse: 7, search: 7, order: 6 };
-/** Each request of an agent gets 400 responses, which fill its histogram as a long run does. */
+/** Each request of an agent gets 400 responses. Its histogram has more gaps than in a long run, and costs more to add up. */
 export const SAMPLE_SECONDS = 10;
 const RATE_PER_AGENT = 40;
 const FOR_ALL = /^loadswarm_(threshold_|swarm_request|merged_)/;
