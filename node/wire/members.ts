@@ -24,7 +24,7 @@ const STATES = ["alive", "left", "lost"] as const;
 const MAX_FORGED = 16;
 /** The minimum weight of a member. Even a fully saturated agent advertises a small fraction of one worker. */
 const MIN_WEIGHT = 0.001;
-/** The number of records that are verified between yields, which takes about 10 ms. */
+/** The number of signatures that are verified between yields, which takes about 10 ms. */
 const SLICE = 64;
 
 /**
@@ -48,9 +48,14 @@ export function* membersFromWire(
 ): Generator<void, MemberRecord[]> {
   const members: MemberRecord[] = [];
   let forged = 0;
-  for (const [i, wire] of wires.entries()) {
-    if (authority !== null && i % SLICE === SLICE - 1) yield;
+  let signatures = 0;
+  for (const wire of wires) {
     const member = memberFromWire(wire);
+    signatures += 1 + (member.predecessors?.length ?? 0);
+    if (authority !== null && signatures >= SLICE) {
+      signatures = 0;
+      yield;
+    }
     const signature = bytes(wire, "signature");
     if (authority === null || authority.verify(member, signature)) members.push(member);
     else if (signature.length === SIGNATURE_BYTES && ++forged > MAX_FORGED) throw invalid("too many forged members");

@@ -11,7 +11,7 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
-import { LEASE_WINDOWS, MAX_HURRIED_MEMBERS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
+import { LEASE_RENEWAL_MS, LEASE_WINDOWS, MAX_HURRIED_MEMBERS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import type { Promises } from "../stable-state.ts";
 import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
@@ -334,7 +334,9 @@ export class Agreement {
 
   /** Records that a restarted agent has proved that this one is dead. */
   noteDead(id: MemberId, nowMs: number): void {
-    if (this.#acks.noteDead(id, windowOf(nowMs) + 1)) this.#isStale = true;
+    // A child process may outlive its agent, and send until the last deadline that it was given.
+    const untilWindow = Math.max(windowOf(nowMs + LEASE_RENEWAL_MS), this.slowdown.longLeaseUntil);
+    if (this.#acks.noteDead(id, untilWindow)) this.#isStale = true;
   }
 
   /**
