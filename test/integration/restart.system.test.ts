@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, describe, it } from "node:test";
 import { Swarm } from "../chaos/disturb/swarm.ts";
@@ -31,6 +32,8 @@ describe("a run whose agents are killed", () => {
     t.after(() => target.close().closeAllConnections());
     const url = `http://127.0.0.1:${target.address().port}`;
     const file = writeWorkload(temporaryFolder(), name, { workload, seconds: 600 }, url);
+    // Without a quorum, a summary waits this long for the killed agents.
+    writeFileSync(file, readFileSync(file, "utf8").replace('"executor"', '"gracefulStop":"1s",$&'));
     const [survivor, ...others] = swarm.agents;
     const command = loadswarm("publish", file, "--to", survivor.api, "--json", "-");
     await until("the load arrives", () => numbers.length > 3 * RATE, 120_000);
@@ -71,6 +74,7 @@ describe("a run whose agents are killed", () => {
     assert.match(first.stdout, /^no quorum: 3 of 4 members[^]*stop the run[^]* running, no quorum /m);
     assert.match(second.stdout, /^two swarms: [^]*stop it on any agent[^]* running in the other swarm /m);
     assert.equal(JSON.parse(await get(newcomer, "/api/v1/status")).otherSwarmRuns, 1);
+    assert.match(await get(newcomer, "/metrics"), /^loadswarm_other_swarm_runs 1$/m);
     await stop(newcomer);
     await command;
     await until("the two are one swarm", async () => /^swarm of 2: [^\n]*\n\nAPI/m.test(await get(newcomer, "/")));
