@@ -23,15 +23,19 @@ export function unreportedOf(
   // A member that is too old for the run is "lost" without a view having removed it, and has sent nothing.
   const isLost = ({ state, untilMs }: MemberRecord): boolean =>
     state === "lost" ? Number.isFinite(untilMs) : hasEnded;
-  const unreported = silent
-    .filter(isLost)
+  // The members of a lineage that this agent has left have no records, so only their reports name them.
+  const known = new Set(silent.map(({ id }) => id));
+  const forgotten = snapshots
+    .filter(({ member, done }) => hasEnded && !done && !known.has(member))
+    .map(({ member }) => ({ id: member, name: "", fromMs: startAtMs, untilMs: endAtMs }));
+  const unreported = [...silent.filter(isLost), ...forgotten]
     .map(({ id, name, fromMs, untilMs }) => {
       const afterMs = Math.max(startAtMs, fromMs, reportedMs.get(id) ?? 0);
       const maxSeconds = round((Math.min(untilMs, endAtMs) - afterMs) / 1000);
       return { agent: name || id, afterSeconds: round((afterMs - startAtMs) / 1000), maxSeconds };
     })
     .filter(({ maxSeconds }) => maxSeconds > 0)
-    .sort((a, b) => b.maxSeconds - a.maxSeconds)
+    .sort((a, b) => b.maxSeconds - a.maxSeconds || (a.agent < b.agent ? -1 : 1))
     .slice(0, MAX_LISTED);
   return unreported.length === 0 ? {} : { unreported };
 }

@@ -237,6 +237,14 @@ describe("agents", () => {
     assert.deepEqual(found.unreported, [{ agent: "b", afterSeconds: 0, maxSeconds: 10 }]);
   });
 
+  it("a lost agent's results are missing from its last report on, also after its swarm has dissolved", () => {
+    const last = { ...counted("crashed", 1), done: false, atMs: NOW + 4000 };
+    const lost = member("crashed", { state: "lost", untilMs: NOW + 5500 });
+    const unreported = (members) => summary([counted("a", 1), last], END + 60_000, RUN, members).unreported;
+    assert.deepEqual(unreported([member("a"), lost]), [{ agent: "crashed", afterSeconds: 4, maxSeconds: 1.5 }]);
+    assert.deepEqual(unreported([]), [{ agent: "crashed", afterSeconds: 4, maxSeconds: 6 }]);
+  });
+
   it("a member without a final report is lost once the run has closed, even if no view has removed it", () => {
     const lost = (nowMs: number) => summary([counted("a", 1), counted("b", 1, [], false)], nowMs).agents.lost;
     assert.deepEqual([lost(END + 1000), lost(END + 5000)], [0, 1]);
