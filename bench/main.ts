@@ -32,6 +32,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --only memory,out
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
+  traces      Compare the CPU time of a bare GET with and without a traceparent.
+              --rounds 5  --seconds 10
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
   think       Show the times that are reported for 10,000 VUs that think for a second between requests.
@@ -74,6 +76,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   brokers: () => import("./protocols/brokers.ts"),
   libraries: () => import("./libraries/compare.ts"),
   dashboards: () => import("./dashboards/dashboards.ts"),
+  traces: () => import("./traces.ts"),
   swarm: () => import("./swarm/swarm.ts"),
 };
 

@@ -42,6 +42,17 @@ export interface Failure {
   count: number;
   /** This is the start of one response body, or one actual value of a failed check. */
   sample?: string;
+  /** With `trace`, this is the id of one sampled request that failed in this way. */
+  traceId?: string;
+}
+
+/** A sampled request. `atMs` is its start in milliseconds since the Unix epoch. */
+export interface SlowRequest {
+  name: string;
+  durationMs: number;
+  atMs: number;
+  agent: string;
+  traceId: string;
 }
 
 export interface IterationCounts {
@@ -284,6 +295,10 @@ export interface Summary {
    * `__other__`. Only summaries of 0.1.0 lack this field.
    */
   failures?: Failure[];
+  /** With `trace`, these are the ten slowest sampled requests, the slowest first. */
+  slowest?: SlowRequest[];
+  /** This is the plan's `trace.link`. */
+  traceLink?: string;
   /** This is present if the run had too many series. It names the tag that had the most values. */
   overflow?: { tag: string };
   /**

@@ -1,6 +1,7 @@
 // Applies flags such as --rate, --vus and --insecure to the document of a plan.
 
 import { LoadswarmError } from "../common/errors.ts";
+import { isTraceLink, TRACE_LINK_RULE } from "../common/trace-link.ts";
 import { executorDurationMs } from "../plan/schedule/duration.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
 import { FOREVER, FOREVER_MS, isForever } from "../plan/syntax/forever.ts";
@@ -235,6 +236,26 @@ export function overrideSettings(document: Document, values: SourceValues): void
     document["start"] = { ...(document["start"] as Written | undefined), minAgents: values["min-agents"] };
   if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
+  overrideTrace(document, values.trace ?? null, values["trace-link"] ?? null);
+}
+
+function overrideTrace(document: Document, sample: number | null, link: string | null): void {
+  if (sample === null && link === null) return;
+  const hint = "Write --trace 0.01 --trace-link 'https://traces.example.com/trace/{traceId}'.";
+  if (toolOfDocument(document).format().own !== undefined)
+    throw new LoadswarmError(
+      "USAGE",
+      "--trace is only for URLs, plans, k6 scripts and Artillery files",
+      "Leave it out.",
+    );
+  if (sample === null && document["trace"] === undefined)
+    throw new LoadswarmError("USAGE", "--trace-link needs --trace", hint);
+  if (sample !== null && (sample < 0 || sample > 1))
+    throw new LoadswarmError("USAGE", `--trace must be a fraction from 0 to 1, but is ${sample}`, hint);
+  if (link !== null && !isTraceLink(link))
+    throw new LoadswarmError("USAGE", `--trace-link must be ${TRACE_LINK_RULE}`, hint);
+  const written = document["trace"] as Written | undefined;
+  document["trace"] = { ...written, ...(sample !== null && { sample }), ...(link !== null && { link }) };
 }
 
 function overrideLocalAddresses(document: Document, list: string): void {

@@ -26,11 +26,14 @@ const SCRIPT_FEATURES = [
 export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
 
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
-const FEATURES: readonly Feature[] = SCRIPT_FEATURES.map((name) => ({
-  name,
-  level: 4,
-  isUsedBy: (plan) => newFeaturesOf(plan).includes(name),
-}));
+const FEATURES: readonly Feature[] = [
+  { name: "trace", level: 4, isUsedBy: (plan) => plan.trace !== undefined },
+  ...SCRIPT_FEATURES.map((name): Feature => ({
+    name,
+    level: 4,
+    isUsedBy: (plan) => newFeaturesOf(plan).includes(name),
+  })),
+];
 
 export interface RequiredLevel {
   readonly level: number;

@@ -62,6 +62,8 @@ export interface Plan extends Traits {
   readonly proxies?: Proxies | undefined;
   /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
   readonly hosts?: Readonly<Record<string, string>>;
+  /** Requests carry a `traceparent`, of which the fraction `sample` is marked as sampled. */
+  readonly trace?: { readonly sample: number; readonly link?: string };
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
   readonly observe?: { readonly url: string; readonly intervalMs: number };
 }

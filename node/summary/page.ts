@@ -1,6 +1,7 @@
 // Renders a summary as a self-contained HTML page. The page needs no scripts and no network, so any CI server can
 // archive and show it.
 
+import { traceUrlOf } from "../common/trace-link.ts";
 import type { Metric, SeriesPoint, Summary } from "../core/summary-type.ts";
 import { peakNote } from "./agents.ts";
 import { type Chart, type ChartEvent, intervalS, type Line, lineChart } from "./chart.ts";
@@ -57,6 +58,7 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
     thresholds(summary),
     charts(summary),
     failures(summary, limit),
+    slowest(summary),
     requests(summary, limit),
     checks(summary, limit),
     failedCaptures(summary, limit),
@@ -254,11 +256,26 @@ function failures(summary: Summary, limit: number): Markup[] {
     const [sample, hint] = [sampleOf(failure), hintFor(failure)];
     const notes = [
       ...(sample === null ? [] : [html`<p><code>${sample}</code></p>`]),
+      ...(failure.traceId === undefined ? [] : [html`<p>trace ${trace(summary, failure.traceId)}</p>`]),
       ...(given.has(hint) ? [] : [html`<p class="warn">${hint!}</p>`]),
     ];
     given.add(hint);
     return [html`${failure.name}: ${bad(causeOf(failure))}${notes}`, String(failure.count)];
   });
+}
+
+function slowest(summary: Summary): Markup[] {
+  const rows = (summary.slowest ?? []).map(({ name, durationMs, agent, traceId }) => [
+    html`${name}<p>${trace(summary, traceId)}</p>`,
+    agent,
+    duration(durationMs),
+  ]);
+  return table("Slowest sampled requests", ["name and trace", "agent", "duration"], rows);
+}
+
+function trace({ traceLink }: Summary, traceId: string): Markup {
+  const url = traceUrlOf(traceLink, traceId);
+  return url === null ? html`<code>${traceId}</code>` : html`<a href="${url}" rel="noreferrer">${traceId}</a>`;
 }
 
 function requests(summary: Summary, limit: number): Markup[] {

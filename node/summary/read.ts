@@ -52,6 +52,7 @@ const failure = v.object({
   reason: v.string(),
   count: amount,
   sample: v.exactOptional(v.string()),
+  traceId: v.exactOptional(v.string()),
 });
 
 const phase = v.object({
@@ -181,6 +182,10 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
   failures: v.exactOptional(v.array(failure)),
+  slowest: v.exactOptional(
+    v.array(v.object({ name: v.string(), durationMs: amount, atMs: amount, agent: v.string(), traceId: v.string() })),
+  ),
+  traceLink: v.exactOptional(v.string()),
   delivery: v.exactOptional(
     v.record(
       v.string(),

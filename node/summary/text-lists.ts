@@ -1,6 +1,7 @@
-// Renders the parts of the text summary that grow with the plan: thresholds, steps, zones, checks, failures and captures.
+// Renders the parts of the text summary that grow with the plan: thresholds, steps, zones, checks, failures and traces.
 
 import { printable } from "../common/printable.ts";
+import { traceUrlOf } from "../common/trace-link.ts";
 import type { Failure, Summary } from "../core/summary-type.ts";
 import { MAX_COLUMNS, padded, widthOf, wrapped } from "./columns.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
@@ -128,11 +129,27 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
           10,
         ),
         ...(sample === null ? [] : [`        ${style.faint(printable(sample))}`]),
+        ...(failure.traceId === undefined ? [] : [`        ${traceText(untrusted, failure.traceId, style)}`]),
         ...(hint === null ? [] : [`        hint: ${hint}`]),
       ];
     }),
   ]);
   return [`  ${style.strong("█ FAILURES")}`, "", ...steps, ...leftOutLines(selection, "failure", style)];
+}
+
+export function slowestLines(untrusted: Summary, style: Style): string[] {
+  if (untrusted.slowest === undefined) return [];
+  const lines = untrusted.slowest.flatMap(({ name, durationMs, agent, traceId }) => [
+    `    ${duration(durationMs).padEnd(8)} ${style.name(printable(name))}  ${style.faint(`from ${printable(agent)}`)}`,
+    `      ${traceText(untrusted, traceId, style)}`,
+  ]);
+  const heading = `  ${style.strong("█ SLOWEST SAMPLED REQUESTS")}`;
+  return [heading, "", ...(lines.length > 0 ? lines : ["    no sampled request has had a response"])];
+}
+
+/** The link is never wrapped, so that a terminal can open it. */
+function traceText({ traceLink }: Summary, traceId: string, style: Style): string {
+  return style.faint(`trace: ${printable(traceUrlOf(traceLink, traceId) ?? traceId)}`);
 }
 
 export function captureLines(summary: Summary, style: Style): string[] {

@@ -15,7 +15,15 @@ import { stateText } from "./outcome.ts";
 import { select } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
-import { captureLines, checkLines, failureLines, markedThresholds, stepLines, zoneLines } from "./text-lists.ts";
+import {
+  captureLines,
+  checkLines,
+  failureLines,
+  markedThresholds,
+  slowestLines,
+  stepLines,
+  zoneLines,
+} from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
 import { crossedReasons, verdictOf } from "./verdict.ts";
 import { warningsOf, warningText } from "./warnings.ts";
@@ -93,6 +101,7 @@ function fullSections(summary: Summary, style: Style, untrusted: Summary): strin
     byPrefix(summary, style, "SERVER-SENT EVENTS", "sse_"),
     byPrefix(summary, style, "TARGET", "target_"),
     failureLines(untrusted, style),
+    slowestLines(untrusted, style),
     ledger(summary, style),
     errors(summary, style),
     captureLines(summary, style),
@@ -119,6 +128,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     stepLines(summary, style),
     zoneLines(untrusted, style),
     failures,
+    slowestLines(untrusted, style),
     isExact ? [] : ledger(summary, style),
     isExplained ? [] : errors(summary, style),
     captureLines(summary, style),

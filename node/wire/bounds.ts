@@ -18,6 +18,7 @@ import {
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
+import { MAX_SLOWEST } from "../metrics/series/traces.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS, MAX_RAMPED_SCENARIOS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
@@ -112,6 +113,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "SeriesList.strings": MAX_STRINGS,
   "SeriesList.series": MAX_LISTED_SERIES,
   "Series.tags": 2 * MAX_TAGS,
+  "Series.traces": MAX_SLOWEST,
   "Sketch.gap": BUCKETS,
   "Sketch.count": BUCKETS,
 };

@@ -13,6 +13,7 @@ import {
   type SeriesValue,
   type Tag,
 } from "../metrics/series/series.ts";
+import { keptTraces, MAX_SLOWEST, TRACE_ID, type TracedRequest } from "../metrics/series/traces.ts";
 import { MAX_TREND_BUCKET } from "../metrics/series/trend.ts";
 import { BUCKETS, EMPTY_SKETCH, isSameSketch, onGrid, type SketchData } from "../metrics/sketch.ts";
 import {
@@ -31,7 +32,7 @@ import {
 } from "./check.ts";
 
 /** Types are sent by index, so new ones must be appended. */
-const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requests", "failures"];
+const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requests", "failures", "traces"];
 
 /** Returns the position of a text in the table, and adds the text if it is new. */
 type Intern = (text: string) => number;
@@ -76,7 +77,10 @@ function valueToWire(value: SeriesValue, intern: Intern): Loose {
         waiting: sketchToWire(value.waiting, 0),
       };
     case "failures":
-      return { count: value.count, sample: intern(value.sample.slice(0, MAX_SAMPLE_BYTES)) };
+      return { count: value.count, sample: intern(value.sample.slice(0, MAX_SAMPLE_BYTES)), traceId: value.traceId };
+    case "traces":
+      // Only the agent's own exporters need the rest.
+      return { traces: value.requests.slice(0, MAX_SLOWEST) };
   }
 }
 
@@ -168,9 +172,30 @@ function valueFromWire(type: SeriesType, wire: Loose, table: Table): SeriesValue
     case "failures": {
       const sample = table.text(count(wire, "sample"));
       if (sample.length > MAX_SAMPLE_BYTES) throw invalid(`a sample is longer than ${MAX_SAMPLE_BYTES} bytes`);
-      return { type, count: count(wire, "count"), sample };
+      const traceId = text(wire, "traceId") === "" ? {} : { traceId: traceIdOf(wire) };
+      return { type, count: count(wire, "count"), sample, ...traceId };
     }
+    case "traces":
+      return { type, requests: keptTraces(messages(wire, "traces").map(tracedFromWire)) };
   }
+}
+
+function tracedFromWire(wire: Loose): TracedRequest {
+  return {
+    traceId: traceIdOf(wire),
+    scenario: text(wire, "scenario", MAX_KEY_TEXT_LENGTH),
+    name: text(wire, "name", MAX_KEY_TEXT_LENGTH),
+    isFailed: wire["isFailed"] === true,
+    durationMs: number(wire, "durationMs", 0, MAX_TIME_MS),
+    endMs: number(wire, "endMs", 0, MAX_TIME_MS),
+    member: text(wire, "member"),
+  };
+}
+
+function traceIdOf(wire: Loose): string {
+  const traceId = text(wire, "traceId");
+  if (!TRACE_ID.test(traceId)) throw invalid("a trace id is not 32 hexadecimal digits");
+  return traceId;
 }
 
 function sumFromWire(wire: Loose, sum: number): ExactSum {

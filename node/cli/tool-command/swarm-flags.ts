@@ -2,7 +2,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, ZONES } from "../../loader/options/source-options.ts";
+import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, TRACE, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { AGENTS, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
@@ -18,6 +18,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   OPERATOR_KEY,
   MIN_AGENTS,
   ZONES,
+  ...TRACE,
   AGENTS,
   ...ENGINE,
   MAX_FILES_SIZE,

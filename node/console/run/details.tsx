@@ -1,11 +1,12 @@
-// Shows the failures, thresholds, checks and metrics of a run.
+// Shows the failures, slowest requests, thresholds, checks and metrics of a run.
 
 import type { VNode } from "preact";
 import { printable } from "../../common/printable.ts";
-import type { Failure, Summary, ThresholdResult, Trend } from "../../core/summary-type.ts";
+import { traceUrlOf } from "../../common/trace-link.ts";
+import type { Failure, SlowRequest, Summary, ThresholdResult, Trend } from "../../core/summary-type.ts";
 import { hasEnded, isFailing } from "../../summary/exit-code.ts";
 import { causeOf, sampleOf } from "../../summary/failures.ts";
-import { bytes, percent } from "../../summary/format.ts";
+import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/hints.ts";
 import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
@@ -15,12 +16,13 @@ import { number } from "../base/words.ts";
 const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
 const nameOf = ({ name }: { name: string }): string => name;
 
-export function Failures({ summary: { failures = [] } }: { summary: Summary }): VNode {
+export function Failures({ summary: { failures = [], traceLink } }: { summary: Summary }): VNode {
   if (failures.length === 0) return <Empty>Nothing has failed.</Empty>;
   const explained = (failure: Failure) => (
     <>
       <span class="bad">{causeOf(failure)}</span>
       {sampleOf(failure) !== null && <code class="sample">{sampleOf(failure)}</code>}
+      {failure.traceId !== undefined && <p>trace {traceOf(traceLink, failure.traceId)}</p>}
       {hintFor(failure) !== null && <p class="faint">{hintFor(failure)}</p>}
     </>
   );
@@ -35,6 +37,39 @@ export function Failures({ summary: { failures = [] } }: { summary: Summary }): 
         { title: "Reason and sample", kind: "wide", value: causeOf, cell: explained },
       ]}
     />
+  );
+}
+
+export function Slowest({ summary: { slowest = [], traceLink } }: { summary: Summary }): VNode {
+  if (slowest.length === 0) return <Empty>No sampled request has had a response.</Empty>;
+  return (
+    <Table<SlowRequest>
+      title="Slowest sampled requests"
+      rows={slowest}
+      keyOf={(request) => JSON.stringify(request)}
+      columns={[
+        NAME,
+        { title: "Duration", value: ({ durationMs }) => durationMs, cell: ({ durationMs }) => duration(durationMs) },
+        { title: "Started", value: ({ atMs }) => atMs, cell: ({ atMs }) => new Date(atMs).toLocaleTimeString() },
+        { title: "Agent", kind: "text", value: ({ agent }) => agent },
+        {
+          title: "Trace",
+          kind: "text",
+          value: ({ traceId }) => traceId,
+          cell: (row) => traceOf(traceLink, row.traceId),
+        },
+      ]}
+    />
+  );
+}
+
+function traceOf(link: string | undefined, traceId: string): VNode {
+  const url = traceUrlOf(link, traceId);
+  if (url === null) return <code>{traceId}</code>;
+  return (
+    <a href={url} target="_blank" rel="noreferrer">
+      {traceId}
+    </a>
   );
 }
 

@@ -18,7 +18,7 @@ import { usePoll } from "../base/poll.ts";
 import { clock, dateText, number, sentence } from "../base/words.ts";
 import { Charts } from "./charts.tsx";
 import { Controls, isPaused, RunAgain } from "./controls.tsx";
-import { Checks, Failures, Metrics } from "./details.tsx";
+import { Checks, Failures, Metrics, Slowest } from "./details.tsx";
 import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
@@ -40,6 +40,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Statistics", <Statistics summary={summary} earlier={earlier} />],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Failures", <Failures summary={summary} />, failed],
+    ["Traces", summary.slowest && <Slowest summary={summary} />],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
     ["Logs", summary.hasCode || followsK6(summary) ? <Logs run={run} /> : undefined],

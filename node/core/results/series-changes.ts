@@ -47,9 +47,10 @@ export class SeriesChanges {
   }
 }
 
-/** Compares two values of one type, whose fields are numbers, texts and sketches. */
+/** Compares two values of one type, whose fields are numbers, texts and sketches unless it has traces. */
 function isSameValue(a: SeriesValue, b: SeriesValue): boolean {
   if (a === b) return true;
+  if (a.type === "traces") return JSON.stringify(a) === JSON.stringify(b);
   const fields = Object.keys(a) as (keyof SeriesValue)[];
   if (fields.length !== Object.keys(b).length) return false;
   return fields.every((field) => {

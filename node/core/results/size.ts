@@ -11,6 +11,7 @@ const REPORT_BYTES = 200;
 const SERIES_BYTES = 32;
 const TAG_BYTES = 4;
 const SKETCH_BYTES = 36;
+const TRACE_ID_BYTES = 35;
 
 export function reportBytes({ totals, points }: Snapshot): number {
   let bytes = REPORT_BYTES + listBytes(totals.series ?? []);
@@ -50,7 +51,9 @@ function valueBytes(value: SeriesValue, table: Set<string>): number {
       return packedBytes(duration) + (latency === duration ? 0 : packedBytes(latency)) + packedBytes(waiting);
     }
     case "failures":
-      return textBytes(value.sample, table);
+      return textBytes(value.sample, table) + (value.traceId === undefined ? 0 : TRACE_ID_BYTES);
+    case "traces":
+      return textBytes(JSON.stringify(value.requests), new Set());
   }
 }
 

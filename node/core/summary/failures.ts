@@ -22,7 +22,7 @@ export function failuresOf(merged: Merged): Failure[] {
 function byCause({ readings }: Merged): Failure[] {
   const failures = new Map<string, Failure>();
   for (const series of readings.failures.all) {
-    const { count, sample } = series.value;
+    const { count, sample, traceId } = series.value;
     if (count === 0) continue;
     const [name, kind, reason] = [tagOf(series, "name"), tagOf(series, "kind"), tagOf(series, "reason")];
     const status = Number(tagOf(series, "status")) || 0;
@@ -31,6 +31,7 @@ function byCause({ readings }: Merged): Failure[] {
     failures.set(key, failure);
     failure.count += count;
     if (sample !== "" && (failure.sample === undefined || sample < failure.sample)) failure.sample = sample;
+    if (traceId !== undefined && traceId <= (failure.traceId ?? traceId)) failure.traceId = traceId;
   }
   return [...failures.values()];
 }

@@ -12,6 +12,7 @@ import type {
   Series,
   SeriesKey,
   Trend,
+  Traces,
 } from "../../metrics/series/series.ts";
 import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
@@ -103,6 +104,8 @@ const TYPES = ["counter", "gauge", "rate", "trend"] as const;
 export class Readings {
   readonly requests: SeriesTable<RequestRow>;
   readonly failures: SeriesTable<SeriesOf<Failures>>;
+  /** These are the sampled requests that the run has kept, the slowest first. */
+  readonly traces: Traces["requests"];
   readonly #tables = new Map<string, SeriesTable<SeriesOf<Reading>>>();
   readonly #known = new Map<readonly SeriesKey[], Map<string, Reading | null>>();
   readonly #declared: DeclaredMetrics;
@@ -114,6 +117,7 @@ export class Readings {
     const byType = Map.groupBy(series, ({ value }) => value.type);
     this.requests = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
+    this.traces = (byType.get("traces")?.[0]?.value as Traces | undefined)?.requests ?? [];
     for (const type of TYPES) {
       for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => one.metric)) {
         if ((this.typeOf(metric) ?? type) === type)

@@ -50,6 +50,7 @@ import {
 import { mayBeMoving } from "./moving-work.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
+import { slowestOf } from "./slowest.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
 import { SUMMARY_TOOLS } from "./tools.ts";
@@ -149,6 +150,7 @@ export function summarise(
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
     failures: failuresOf(merged),
+    ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
     thresholds,

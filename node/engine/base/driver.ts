@@ -68,6 +68,8 @@ export interface PreparedRequest {
   readonly path: string;
   /** Header names and values alternate in this list. */
   readonly headers: readonly string[];
+  /** The HTTP clients send this header after the others. It is kept apart, so that their encoding can be cached. */
+  readonly traceparent?: string | undefined;
   /** Bytes are not copied, so they must not change until the request has ended. */
   readonly body: Body | null;
   /** The timeout covers the time from the call to `send` until the last byte of the response. */
@@ -126,6 +128,8 @@ export interface Peer {
  * sends until `writtenMs`, waits until `firstByteMs` and receives until `endMs`.
  */
 export interface Exchange {
+  /** The session sets this if the request was sampled, so that whatever finds a failure later can name its trace. */
+  traceId?: string;
   /** The response status, or 0 if there was no response. */
   readonly status: number;
   /** The kind of error, or null if a complete response arrived, whatever its status. */

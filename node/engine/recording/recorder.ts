@@ -9,6 +9,7 @@ import {
   type SeriesKey,
   type SeriesType,
 } from "../../metrics/series/series.ts";
+import type { TracedRequest } from "../../metrics/series/traces.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
 import type { Exchange } from "../base/driver.ts";
@@ -18,6 +19,7 @@ import { type Mask, maskOf } from "./secret-mask.ts";
 import { parseKey, spellKey } from "./series-key.ts";
 import * as layout from "./series-layout.ts";
 import { SeriesView } from "./series-view.ts";
+import { placeAmongSlowest, placeInWindow, writeEntry } from "./trace-entries.ts";
 
 // V8 folds local constants into the optimized code, but loads imported ones on every use.
 const { DURATION, LATENCY, MAX, MIN, MISSES, OVERALL, PAGE_BITS, PAGE_BUCKETS, PAGES } = layout;
@@ -199,6 +201,25 @@ export class Recorder {
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
     Atomics.store(this.#words, 2 * slot + SAMPLE, at);
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Keeps the first trace id that a failure is given. */
+  setTraceId(slot: number, traceId: string): void {
+    if (this.#words[2 * slot + layout.TRACE_ID_AT] !== 0) return;
+    const at = this.#store(traceId);
+    Atomics.store(this.#words, 2 * slot + layout.TRACE_ID_AT, at);
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Keeps a sampled request if it is among the slowest of the run, or the slowest of its window. */
+  trace(slot: number, request: TracedRequest): void {
+    const ofRun = placeAmongSlowest(this.#numbers, slot, request.durationMs);
+    const ofWindow = placeInWindow(this.#numbers, slot, request.durationMs, request.endMs);
+    if (ofRun === 0 && ofWindow === 0) return;
+    const masked = { ...request, name: this.#mask(request.name) };
+    if (ofRun !== 0) writeEntry(this.#numbers, this.#words, ofRun, masked);
+    if (ofWindow !== 0) writeEntry(this.#numbers, this.#words, ofWindow, masked);
     this.#words[2 * slot + VERSION]!++;
   }
 

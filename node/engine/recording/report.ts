@@ -119,7 +119,7 @@ export class RunReport {
     this.#reported = last;
     const totals = {
       ...this.#totals(),
-      ...nonEmpty({ series: this.#series.bounded(done) }),
+      ...nonEmpty({ series: this.#series.bounded(done).map((series) => this.#withMember(series)) }),
       ...(!done && this.#load()),
       ...nonEmpty({ recent: this.#recent?.all ?? [] }),
     };
@@ -144,6 +144,12 @@ export class RunReport {
       return { ...one, started, interrupted: one.interrupted + started - one.started };
     });
     return { ...totals, scenarios };
+  }
+
+  #withMember(series: Series): Series {
+    if (series.value.type !== "traces") return series;
+    const requests = series.value.requests.map((request) => ({ ...request, member: this.#member }));
+    return { ...series, value: { type: "traces", requests } };
   }
 
   #load(): Pick<Totals, "loads"> {

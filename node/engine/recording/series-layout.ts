@@ -3,6 +3,7 @@
 // the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
 
 import type { SeriesType } from "../../metrics/series/series.ts";
+import { MAX_SLOWEST, WINDOWS } from "../../metrics/series/traces.ts";
 import { BUCKETS } from "../../metrics/sketch.ts";
 
 /** The memory starts at this size and doubles when it is full. Only the parts that were written are resident. */
@@ -49,11 +50,16 @@ export const NEXT = 0;
 export const VERSION = 1;
 export const KEY = 2;
 export const SAMPLE = 3;
-/** The value of the series follows. Counters and failures have only this field. */
+/** The value of the series follows. Counters have only this field. */
 export const VALUE = 2;
 /** A rate has its hits in `VALUE`. Misses are counted instead of the total, so that hits never exceed it. */
 export const MISSES = VALUE + 1;
 export const SET_AT = VALUE + 3;
+/** This Uint32 field of a failure is the position of the text of a trace id. */
+export const TRACE_ID_AT = 2 * (VALUE + 1);
+/** An entry of a series of traces has four numbers, and a text that is cut to this many bytes (trace-entries.ts). */
+export const TRACE_BYTES = 384;
+export const TRACE_FIELDS = 4 + TRACE_BYTES / 8;
 /** A series of requests has its count in `VALUE`. */
 export const UNANSWERED = VALUE + 1;
 export const SENT = VALUE + 2;
@@ -66,7 +72,8 @@ export const WAITING = LATENCY + SKETCH_FIELDS;
 export const RECORDS: Readonly<Record<SeriesType, { readonly fields: number; readonly extremes: readonly number[] }>> =
   {
     counter: { fields: VALUE + 1, extremes: [] },
-    failures: { fields: VALUE + 1, extremes: [] },
+    failures: { fields: VALUE + 2, extremes: [] },
+    traces: { fields: VALUE + (MAX_SLOWEST + WINDOWS) * TRACE_FIELDS, extremes: [] },
     rate: { fields: MISSES + 1, extremes: [] },
     gauge: { fields: SET_AT + 1, extremes: [VALUE] },
     trend: { fields: VALUE + PAGES + 1, extremes: [VALUE] },

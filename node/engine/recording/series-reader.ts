@@ -14,6 +14,8 @@ import { parseKey, spellKey, type TypedKey } from "./series-key.ts";
 import { FIRST, KEY, NEXT, OVERALL, RECORDS, VERSION } from "./series-layout.ts";
 import { readSketch, readValue, SeriesView, type Source } from "./series-view.ts";
 
+const MAX_FIELDS = Math.max(...Object.values(RECORDS).map(({ fields }) => fields));
+
 /** An entry is the sum of some records. */
 interface Entry {
   readonly key: TypedKey;
@@ -145,7 +147,7 @@ export class SeriesReader {
 function discover({ view, records }: Thread): void {
   for (;;) {
     const last = records.at(-1);
-    const slot = view.follow(last === undefined ? 2 * FIRST : 2 * last.slot + NEXT, RECORDS.requests.fields);
+    const slot = view.follow(last === undefined ? 2 * FIRST : 2 * last.slot + NEXT, MAX_FIELDS);
     if (slot === 0) return;
     records.push({ view, slot, version: 0, entry: null });
   }

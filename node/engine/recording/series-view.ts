@@ -5,8 +5,10 @@ import { packedSketch } from "../../metrics/packed-sketch.ts";
 import { finite } from "../../metrics/series/exact-sum.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Requests, SeriesType, SeriesValue } from "../../metrics/series/series.ts";
+import { keptTraces } from "../../metrics/series/traces.ts";
 import { BUCKETS, EMPTY_SKETCH, onGrid, type SketchData } from "../../metrics/sketch.ts";
 import * as layout from "./series-layout.ts";
+import { readEntries } from "./trace-entries.ts";
 
 const { MAX, MIN, PAGE_BUCKETS, PAGE_FIELDS, PAGES, PAGES_PER_SKETCH, SUM, VALUE } = layout;
 
@@ -77,8 +79,12 @@ function readOne(type: Exclude<SeriesType, "requests">, { view, slot }: Source):
       const hits = field(VALUE);
       return { type, hits, total: hits + field(layout.MISSES) };
     }
-    case "failures":
-      return { type, count: field(VALUE), sample: view.text(2 * slot + layout.SAMPLE) };
+    case "failures": {
+      const [sample, traceId] = [view.text(2 * slot + layout.SAMPLE), view.text(2 * slot + layout.TRACE_ID_AT)];
+      return { type, count: field(VALUE), sample, ...(traceId !== "" && { traceId }) };
+    }
+    case "traces":
+      return { type, requests: keptTraces(readEntries(view.numbers, view.words, slot)) };
     case "trend": {
       const buckets = trendBuckets(view, slot);
       if (buckets.index.length === 0) return { type, sketch: EMPTY_SKETCH };

@@ -76,8 +76,9 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
-    this.#request =
-      this.#context.observer === null ? request : { ...request, keepBody: true, borrowsBody: false, keepHeaders: true };
+    const { observer, tracer } = this.#context;
+    const sent = tracer !== undefined && operation.isTraced ? tracer.traced(request) : request;
+    this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false, keepHeaders: true };
     this.#caller = caller;
     this.#intendedMs = intendedMs;
     this.#isResent = false;
@@ -118,8 +119,20 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
     const waitedMs = nowMs - this.#sentMs - (this.#context.readDelays?.delayMs(this.#sentMs, nowMs) ?? 0);
     if (this.#answers.isOverdue(waitedMs) && awaitsAnswer(operation.protocol, request))
-      operation.record(request, timedOut(exchange, this.#sentMs, nowMs), this.#intendedMs);
+      this.#record(timedOut(exchange, this.#sentMs, nowMs));
     else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);
+  }
+
+  /** Records a request that has ended, and returns true if it failed. */
+  #record(exchange: Exchange): boolean {
+    const operation = this.#operation!;
+    const request = this.#request!;
+    const { tracer } = this.#context;
+    const traceId = tracer !== undefined && operation.isTraced ? tracer.sampledIdOf(request, exchange) : null;
+    if (traceId !== null) exchange.traceId = traceId;
+    const isFailed = operation.record(request, exchange, this.#intendedMs);
+    if (traceId !== null) tracer!.record(operation, exchange, isFailed);
+    return isFailed;
   }
 
   mayBegin(): boolean {
@@ -162,7 +175,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       this.#answers.add(exchange.endMs - exchange.startMs);
       this.#context.readDelays?.onRead(exchange);
     }
-    const isFailed = operation.record(this.#request!, exchange, this.#intendedMs);
+    const isFailed = this.#record(exchange);
     this.#context.observer?.onResponse(operation, exchange, isFailed);
     if (operation.isEvaluated) {
       this.#exchange = exchange;

@@ -9,6 +9,7 @@ import type { Arena } from "../recording/arena.ts";
 import type { Observer } from "./observer.ts";
 import type { ReadDelays } from "./read-delays.ts";
 import type { TargetList } from "./targets.ts";
+import type { Tracer } from "./tracer.ts";
 
 export interface SessionContext {
   readonly run: string;
@@ -19,6 +20,8 @@ export interface SessionContext {
   readonly protocols: Protocols;
   readonly gate: Gate;
   readonly observer: Observer | null;
+  /** Only a run with `trace` has this. */
+  readonly tracer?: Tracer | undefined;
   /** Only a script has this, because only its code can keep the thread from reading responses. */
   readonly readDelays?: ReadDelays;
   /** A context without resources has no files and no secrets, and discards log lines. */

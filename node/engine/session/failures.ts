@@ -49,7 +49,7 @@ export class StepFailures {
   /** Counts a request that ended with an error or an unexpected status. */
   request(request: PreparedRequest, exchange: Exchange): void {
     const slot = this.#slotOf(exchange.status, exchange.error ?? "status", exchange.reason(), request);
-    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
+    if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
   /** Counts a failure that has no response. */
@@ -61,13 +61,13 @@ export class StepFailures {
   /** Counts a failed check of a script, whose actual value is unknown, with the response as its sample. */
   scriptCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
     const slot = this.#slotOf(exchange.status, "check", name, null);
-    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
+    if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
   check(index: number, request: PreparedRequest, exchange: Exchange): void {
     const { name, field } = this.#evaluation.checks[index]!;
     const slot = this.#slotOfName(this.#causeOf(exchange.status, "check"), name);
-    if (!this.#series.failure(slot)) return;
+    if (!this.#count(slot, exchange)) return;
     const actual = this.#evaluation.actualOf(index, exchange);
     this.#sample(slot, isCredentialName(field) && !NO_SECRETS.has(actual) ? MASK : actual, request);
   }
@@ -79,7 +79,13 @@ export class StepFailures {
       problem === null
         ? this.#slotOfName(cause, name)
         : this.#slotOfReason(cause, `${name}, because ${problem}`, request);
-    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
+    if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
+  }
+
+  /** Counts a failure, and returns true if it has no sample yet. */
+  #count(slot: number, { traceId }: Exchange): boolean {
+    if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
+    return this.#series.failure(slot);
   }
 
   /** An empty body leaves the place free for a later response that says more. */

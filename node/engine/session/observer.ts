@@ -29,9 +29,13 @@ export interface Observer {
   onFailed?(step: string, reason: string): void;
 }
 
-/** Returns the request with the headers that the driver will add from its jar and its signer. */
+/** Returns the request with the headers that the driver will add from its jar, its signer and its trace. */
 export function withCredentials(request: PreparedRequest): PreparedRequest {
   const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
-  const unsigned = cookie === null ? request : { ...request, headers: [...request.headers, "cookie", cookie] };
+  const added = [
+    ...(cookie === null ? [] : ["cookie", cookie]),
+    ...(request.traceparent === undefined ? [] : ["traceparent", request.traceparent]),
+  ];
+  const unsigned = added.length === 0 ? request : { ...request, headers: [...request.headers, ...added] };
   return request.signer?.sign(unsigned) ?? unsigned;
 }

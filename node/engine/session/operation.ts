@@ -22,7 +22,10 @@ export interface OperationBase extends ObservedStep {
 
 export class Operation implements ObservedStep {
   readonly name: string;
+  readonly scenario: string;
   readonly protocol: Protocol;
+  /** If true, the requests carry a `traceparent` in a run with `trace`. */
+  readonly isTraced: boolean;
   readonly driver: Driver;
   readonly evaluation: Evaluation;
   /** This is false if there is no check and no capture. */
@@ -43,7 +46,9 @@ export class Operation implements ObservedStep {
   /** `tags` are all tags of the requests except `status` and `expected_response`. */
   constructor({ name, protocol, driver, evaluation, context, failures }: OperationBase, tags: readonly Tag[]) {
     this.name = name;
+    this.scenario = tags.find((tag) => tag.name === "scenario")?.value ?? "";
     this.protocol = protocol;
+    this.isTraced = protocol === "http" || protocol === "grpc";
     this.driver = driver;
     this.evaluation = evaluation;
     this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0 || evaluation.watchesOutcome === true;
@@ -55,6 +60,11 @@ export class Operation implements ObservedStep {
   /** These are further series with the tags of this operation. */
   get series(): NamedSeries {
     return (this.#series ??= new NamedSeries(this.context.arena.series, this.tags));
+  }
+
+  /** Returns the value that a request adds to `http_req_duration`. */
+  durationOf({ startMs, endMs }: Exchange): number {
+    return endMs - startMs;
   }
 
   /** Records a request that has ended, and returns true if it failed. `intendedMs` is NaN if it had no scheduled time. */

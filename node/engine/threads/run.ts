@@ -24,6 +24,7 @@ import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limit
 import { Arena } from "../recording/arena.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Targets } from "../session/targets.ts";
+import { Tracer } from "../session/tracer.ts";
 import type { LateMessage, Notice, RetargetMessage, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
@@ -213,6 +214,7 @@ export class RunLoad {
       protocols,
       gate,
       observer: null,
+      tracer: Tracer.of(plan, arena.series, (monotonicMs) => clock.swarmOf(monotonicMs)),
       resources,
       uniqueRows,
       intervalOf,

@@ -10,6 +10,7 @@ import { shapeOf } from "../recording/shape.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Observer } from "../session/observer.ts";
 import { Targets } from "../session/targets.ts";
+import { Tracer } from "../session/tracer.ts";
 
 export interface StandaloneOptions {
   readonly run: string;
@@ -32,5 +33,6 @@ export function standaloneContext(plan: Plan, options: StandaloneOptions): Sessi
   );
   const targets = new Targets(plan.targets);
   const protocols = new Protocols(guard);
-  return { run, scenario, targets, arena, protocols, gate, observer, resources, intervalOf: () => 0 };
+  const tracer = Tracer.of(plan, arena.series);
+  return { run, scenario, targets, arena, protocols, gate, observer, tracer, resources, intervalOf: () => 0 };
 }

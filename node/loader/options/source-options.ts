@@ -91,11 +91,17 @@ export const ZONES = flag(
   "divide the load among the agents' zones, as in eu=70,us=30",
 );
 
+export const TRACE = [
+  flag("trace", "number", "FRACTION", "send a W3C traceparent with every request, and mark this fraction as sampled"),
+  flag("trace-link", "string", "URL", "link to traces at this URL, with {traceId} in place of the id"),
+] as const;
+
 export const INPUTS = [
   TARGET,
   TARGET_URL,
   ENV,
   ZONES,
+  ...TRACE,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),

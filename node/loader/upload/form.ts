@@ -14,7 +14,7 @@ const MAX_FILES = 2000;
 
 /** These flags of `publish` shape the load. The others name files or belong to the client. */
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
-  target env tag environment min-agents zones rate-per-connection payload-size`.split(/\s+/);
+  target env tag environment min-agents zones trace trace-link rate-per-connection payload-size`.split(/\s+/);
 
 /** The bundler is a native program, which would read the source map that a module names wherever it lies. */
 const DISTANT_SOURCE_MAP = /[#@] sourceMappingURL=(?!data:)\S*?[/\\%:]/;

@@ -19,6 +19,7 @@ import {
   type SeriesValue,
   type Trend,
 } from "./series.ts";
+import { keptTraces } from "./traces.ts";
 
 /**
  * Returns a text that identifies a key, and that sorts as the key does. Whether a tag is reserved is part of the key:
@@ -152,8 +153,11 @@ export function mergeValues(a: SeriesValue, other: SeriesValue): SeriesValue {
     case "failures": {
       const b = other as typeof a;
       const sample = b.sample === "" || (a.sample !== "" && a.sample < b.sample) ? a.sample : b.sample;
-      return { type: "failures", count: a.count + b.count, sample };
+      const traceId = [a.traceId, b.traceId].sort()[0];
+      return { type: "failures", count: a.count + b.count, sample, ...(traceId !== undefined && { traceId }) };
     }
+    case "traces":
+      return { type: "traces", requests: keptTraces([...a.requests, ...(other as typeof a).requests]) };
   }
 }
 

@@ -3,6 +3,7 @@
 
 import type { SketchData } from "../sketch.ts";
 import type { ExactSum } from "./exact-sum.ts";
+import type { TracedRequest } from "./traces.ts";
 
 export interface Tag {
   readonly name: string;
@@ -94,9 +95,17 @@ export interface Failures {
   readonly count: number;
   /** This is the masked start of one response body, or one actual value of a check. A merge keeps the least text that is not empty. */
   readonly sample: string;
+  /** This is the trace of one sampled request that failed in this way. A merge keeps the least id. */
+  readonly traceId?: string;
 }
 
-export type SeriesValue = Counter | Gauge | Rate | Trend | Requests | Failures;
+/** This holds the requests that `keptTraces` keeps, the slowest first. Its metric is `TRACES`. */
+export interface Traces {
+  readonly type: "traces";
+  readonly requests: readonly TracedRequest[];
+}
+
+export type SeriesValue = Counter | Gauge | Rate | Trend | Requests | Failures | Traces;
 export type SeriesType = SeriesValue["type"];
 
 export interface Series extends SeriesKey {
@@ -129,6 +138,8 @@ export type IterationFailure = (typeof ITERATION_FAILURES)[number];
 
 /** The metrics with this prefix carry facts for the summary. No custom metric can have such a name. */
 export const INTERNAL_PREFIX = "loadswarm.";
+
+export const TRACES = "loadswarm.traces";
 
 /** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
 export const SCRAPES = "loadswarm.scrapes";

@@ -2,6 +2,7 @@
 // normalise.ts. The descriptions also appear in docs/plans/reference.md, which reads a final "Default: …" sentence into
 // a column.
 
+import { isTraceLink, TRACE_LINK_RULE } from "../../common/trace-link.ts";
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
 import { HOSTS, PROXIES, PROXY, TLS } from "../schema/connection.ts";
@@ -12,6 +13,7 @@ import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import { ZONES } from "../schema/zones.ts";
 import { isMap } from "../syntax/is-map.ts";
+import { bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
@@ -82,6 +84,25 @@ const OBSERVE = struct(
     interval: optional(positiveDuration("The time between two scrapes. Default: `1s`.")),
   },
 );
+
+const TRACE = struct("Gives every HTTP and gRPC request a W3C `traceparent`, and lists the slowest sampled requests.", {
+  sample: leaf(
+    (input) =>
+      typeof input === "number" && input >= 0 && input <= 1
+        ? good(input)
+        : bad(`must be a number from 0 to 1, but is ${shown(input)}`),
+    { type: "number", minimum: 0, maximum: 1 },
+    "The fraction of the requests that are marked as sampled.",
+  ),
+  link: optional(
+    leaf(
+      (input) =>
+        typeof input === "string" && !isTraceLink(input) ? bad(`must be ${TRACE_LINK_RULE}`) : readText(2_000)(input),
+      { type: "string" },
+      "The http or https URL of a trace, with `{traceId}` in place of its id.",
+    ),
+  ),
+});
 
 export const KEYS = {
   name: leaf(
@@ -158,6 +179,7 @@ export const KEYS = {
   proxies: optional(PROXIES),
   hosts: optional(HOSTS),
   observe: optional(OBSERVE),
+  trace: optional(TRACE),
   files: optional(FILES),
   thresholds: optional(
     dictionary(
@@ -175,7 +197,7 @@ export const KEYS = {
 
 export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
-const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, thresholds } = KEYS;
+const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, trace, thresholds } = KEYS;
 
 /** A command makes such a plan from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
@@ -188,6 +210,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   proxy,
   proxies,
   hosts,
+  trace,
   thresholds,
   script: SCRIPT,
   files: FILES,

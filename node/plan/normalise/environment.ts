@@ -36,6 +36,7 @@ const OF_PLAN = [
   "proxies",
   "hosts",
   "observe",
+  "trace",
   "thresholds",
 ];
 const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];

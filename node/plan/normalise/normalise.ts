@@ -3,6 +3,7 @@
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
+import { allRequestsOf } from "../requests.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
@@ -104,6 +105,7 @@ export function normalise(
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
     ...(zones && { zones }),
+    ...(isValid(["trace"]) && isMap(document["trace"]) && { trace: document["trace"] as NonNullable<Plan["trace"]> }),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -116,7 +118,13 @@ export function normalise(
     ...(!hasSteps || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
   checkUniqueRows(plan, problems);
+  if (hasSteps && isComplete) checkTrace(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+function checkTrace(plan: Plan, problems: Problem[]): void {
+  if (plan.trace !== undefined && !allRequestsOf(plan).some(({ step }) => ["http", "grpc"].includes(step.protocol)))
+    problems.push({ path: ["trace"], message: "applies to HTTP and gRPC requests, but the test has none" });
 }
 
 function startOf({ minAgents, delay }: Values): Plan["start"] {

@@ -40,12 +40,13 @@ export function framed(plain: Uint8Array, compression?: CallSettings["compressio
 
 /** Returns the HTTP request of a unary call. The fields are named, because spreading an object takes longer. */
 export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
-  const { method, origin, path, headers, timeoutMs, keepHeaders, step, http, network } = request;
+  const { method, origin, path, headers, traceparent, timeoutMs, keepHeaders, step, http, network } = request;
   return {
     method,
     origin,
     path,
     headers,
+    traceparent,
     body,
     timeoutMs,
     keepBody: true,

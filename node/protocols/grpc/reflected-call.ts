@@ -61,7 +61,13 @@ export class ReflectedService {
   #ask(first: PreparedRequest, version: number): void {
     const reflection = new Reflection(this.#name);
     const { pool: _, ...http } = first.http ?? {};
-    const request = { ...first, path: REFLECTION_PATHS[version]!, http, expectedCodes: undefined };
+    const request = {
+      ...first,
+      path: REFLECTION_PATHS[version]!,
+      http,
+      expectedCodes: undefined,
+      traceparent: undefined,
+    };
     const sink: Sink = {
       mayBegin: () => this.#waiting.values().next().value?.sink.mayBegin() === true,
       onDeferred: () => this.#release(),

@@ -70,7 +70,9 @@ export class UndiciDriver implements Driver {
     const connection = origin.take(startMs, request.http?.idleTimeoutMs);
     connection.load = 1;
     connection.wasIdle = false;
-    return new UndiciCall(connection, request, this.#steps.of(request)!.sent, sink, startMs);
+    const { sent } = this.#steps.of(request)!;
+    const headers = request.traceparent === undefined ? sent : [...sent, "traceparent", request.traceparent];
+    return new UndiciCall(connection, request, headers, sink, startMs);
   }
 
   close(): void {

@@ -53,6 +53,8 @@ export class RequestEncoder {
     const { path, body } = request;
     const common = this.#steps.of(request);
     if (common === null) return null;
+    if (request.traceparent !== undefined)
+      return IS_PATH.test(path) ? messageOf(common, path, body, `traceparent: ${request.traceparent}\r\n`) : null;
     if (common.path === path && common.body === body) {
       // A request that is encoded twice is probably constant, so it is converted to a buffer and cached.
       if (common.message !== null && typeof common.message.head !== "string") return common.message;
@@ -135,12 +137,12 @@ function keyOf(name: string): string | null {
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
-function messageOf(common: StepParts, path: string, body: Body | null): Message | null {
+function messageOf(common: StepParts, path: string, body: Body | null, ownFields = ""): Message | null {
   const { before, after, closes, contentLength, method } = common;
   const length = sizeOf(body);
   if (contentLength >= 0 && contentLength !== length) return null;
   const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
-  const head = `${before}${path}${after}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
+  const head = `${before}${path}${after}${ownFields}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
   const sizeBytes = head.length + length;
   // If the body has as many bytes as characters, it is ASCII and can go into the same write as the headers.
   if (typeof body === "string" && length === body.length) return { head: head + body, body: null, sizeBytes, closes };

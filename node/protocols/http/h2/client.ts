@@ -14,6 +14,7 @@ import { unsendable } from "../unsendable.ts";
 import { Http2Call } from "./call.ts";
 import type { Http2Request } from "./duplex.ts";
 import { Origin } from "./origin.ts";
+import { withField } from "./request.ts";
 
 export class Http2Client implements Driver {
   readonly #origins: Pools<Origin>;
@@ -38,7 +39,8 @@ export class Http2Client implements Driver {
     if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
     const message = request.duplex === undefined ? origin.encoder.encode(request) : origin.encoder.encodeHead(request);
     if (message === null) return new Unsent(unsendable(request, true), sink);
-    const call = new Http2Call(request, message, sink, this.#deadlines, nowMs);
+    const sent = request.traceparent === undefined ? message : withField(message, "traceparent", request.traceparent);
+    const call = new Http2Call(request, sent, sink, this.#deadlines, nowMs);
     origin.send(call);
     return call;
   }

@@ -127,6 +127,13 @@ export class RequestEncoder {
   }
 }
 
+/** Returns a copy of a message with one more header. */
+export function withField({ block, body, closes, flaw }: Message, name: string, value: string): Message {
+  const longer = Buffer.allocUnsafe(block.length + maxBytesOf(name, value));
+  longer.set(block);
+  return { block: longer.subarray(0, writeField(longer, block.length, name, value)), body, closes, flaw };
+}
+
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
 function messageOf(common: StepParts, path: string, written: Body | null): Message | null {
   const { before, after, closes, flaw, contentLength, method } = common;

@@ -60,6 +60,7 @@ export class CallOperation extends Operation {
 
 /** Connecting and reflection are no calls of the script, so only their bytes count. A failure is an exception. */
 export class ConnectOperation extends Operation {
+  override readonly isTraced = false;
   override readonly ifUnread = "fail";
 
   constructor(scope: Scope, set: TagSet) {

@@ -89,6 +89,10 @@ export class ScriptOperation extends Operation {
     this.#outcomeTags = Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag));
   }
 
+  override durationOf(exchange: Exchange): number {
+    return durationOf(exchange);
+  }
+
   /** As in k6, a request with an error has the status 0, and its duration counts even if it is 0. */
   override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
     const { arena, intervalOf } = this.context;

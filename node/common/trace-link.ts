@@ -1,0 +1,17 @@
+// Builds the address of a trace from the template that a test gives.
+
+const PLACEHOLDER = "{traceId}";
+
+/** A link appears in reports that are passed around, so it may neither run code nor hold a password. */
+export function isTraceLink(template: string): boolean {
+  const url = /^https?:\/\//i.test(template) ? URL.parse(template.replaceAll(PLACEHOLDER, "0")) : null;
+  return url !== null && url.username + url.password === "" && template.includes(PLACEHOLDER);
+}
+
+export const TRACE_LINK_RULE = `an http or https URL that contains ${PLACEHOLDER} and no user name or password`;
+
+/** Returns null if there is no valid template. A summary may come from any file, so both arguments are untrusted. */
+export function traceUrlOf(template: string | undefined, traceId: string): string | null {
+  if (template === undefined || !isTraceLink(template)) return null;
+  return URL.parse(template.replaceAll(PLACEHOLDER, encodeURIComponent(traceId.toWellFormed())))?.href ?? null;
+}

@@ -1,0 +1,24 @@
+// Builds the summary's list of the slowest sampled requests.
+
+import { MAX_SLOWEST } from "../../metrics/series/traces.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { MemberId, MemberRecord } from "../records.ts";
+import type { Summary } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { round } from "./metrics.ts";
+
+export function slowestOf(
+  { trace }: Plan,
+  members: { get(id: MemberId): Pick<MemberRecord, "name"> | undefined },
+  { readings }: Merged,
+): Pick<Summary, "slowest" | "traceLink"> {
+  if (trace === undefined) return {};
+  const slowest = readings.traces.slice(0, MAX_SLOWEST).map(({ name, durationMs, endMs, member, traceId }) => ({
+    name,
+    durationMs: round(durationMs),
+    atMs: Math.round(endMs - durationMs),
+    agent: members.get(member)?.name || member,
+    traceId,
+  }));
+  return { slowest, ...(trace.link !== undefined && { traceLink: trace.link }) };
+}

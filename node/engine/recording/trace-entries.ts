@@ -1,0 +1,69 @@
+// Writes and reads the entries of a series of traces. Unlike the rest of an arena, an entry is overwritten. It has a
+// sequence lock, whose number is odd during a write, so that a reader never mixes two requests.
+
+import { MAX_SLOWEST, type TracedRequest, windowOf, WINDOWS } from "../../metrics/series/traces.ts";
+import { TRACE_BYTES, TRACE_FIELDS, VALUE } from "./series-layout.ts";
+
+/** These are the fields of an entry. The text is stored as the number of its bytes, followed by its UTF-8. */
+const LOCK = 0;
+const DURATION = 1;
+const END = 2;
+const TEXT = 3;
+
+/** The entries of the slowest requests come first, in no order, and one for each window follows. */
+function entryAt(slot: number, index: number): number {
+  return slot + VALUE + index * TRACE_FIELDS;
+}
+
+/** Returns the entry of the fastest of the slowest requests if this request is to replace it, and otherwise 0. */
+export function placeAmongSlowest(numbers: Float64Array, slot: number, durationMs: number): number {
+  let fastest = entryAt(slot, 0);
+  for (let i = 0; i < MAX_SLOWEST; i++) {
+    const at = entryAt(slot, i);
+    if (numbers[at + END] === 0) return at;
+    if (numbers[at + DURATION]! < numbers[fastest + DURATION]!) fastest = at;
+  }
+  return durationMs > numbers[fastest + DURATION]! ? fastest : 0;
+}
+
+/** Returns the entry of a request's window if the request is the slowest of that window so far, and otherwise 0. */
+export function placeInWindow(numbers: Float64Array, slot: number, durationMs: number, endMs: number): number {
+  const window = windowOf(endMs);
+  const at = entryAt(slot, MAX_SLOWEST + (window % WINDOWS));
+  return windowOf(numbers[at + END]!) !== window || durationMs > numbers[at + DURATION]! ? at : 0;
+}
+
+export function writeEntry(numbers: Float64Array, words: Uint32Array, at: number, request: TracedRequest): void {
+  const { traceId, scenario, name, isFailed, durationMs, endMs } = request;
+  const lock = 2 * (at + LOCK);
+  // The number is odd already if a thread was ended in the middle of a write.
+  Atomics.or(words, lock, 1);
+  numbers[at + DURATION] = durationMs;
+  numbers[at + END] = endMs;
+  const text = `${traceId}\n${Number(isFailed)}\n${scenario}\n${name}`;
+  numbers[at + TEXT] = Buffer.from(numbers.buffer, 8 * (at + TEXT + 1), TRACE_BYTES).write(text);
+  Atomics.add(words, lock, 1);
+}
+
+/** An entry that is being written is left out. The series' version changes after the write, so it is read again. */
+export function readEntries(numbers: Float64Array, words: Uint32Array, slot: number): TracedRequest[] {
+  const requests: TracedRequest[] = [];
+  for (let i = 0; i < MAX_SLOWEST + WINDOWS; i++) {
+    const at = entryAt(slot, i);
+    const lock = Atomics.load(words, 2 * (at + LOCK));
+    const [durationMs, endMs] = [numbers[at + DURATION]!, numbers[at + END]!];
+    const text = Buffer.from(numbers.buffer, 8 * (at + TEXT + 1), TRACE_BYTES).toString("utf8", 0, numbers[at + TEXT]);
+    if (lock === 0 || lock % 2 === 1 || lock !== Atomics.load(words, 2 * (at + LOCK))) continue;
+    const [traceId = "", failed, scenario = "", ...name] = text.split("\n");
+    requests.push({
+      traceId,
+      scenario,
+      name: name.join("\n"),
+      isFailed: failed === "1",
+      durationMs,
+      endMs,
+      member: "",
+    });
+  }
+  return requests;
+}

@@ -1,0 +1,48 @@
+// Decides which sampled requests a run remembers. The choice is the same in any order and grouping of merges.
+
+/** A request whose `traceparent` was marked as sampled, so that the target has recorded its trace. */
+export interface TracedRequest {
+  /** The id is written as 32 lower-case hexadecimal digits. */
+  readonly traceId: string;
+  readonly scenario: string;
+  readonly name: string;
+  readonly isFailed: boolean;
+  readonly durationMs: number;
+  /** This is a swarm time in whole milliseconds. */
+  readonly endMs: number;
+  /** A load thread does not know its agent, so this is empty until the agent reports the request. */
+  readonly member: string;
+}
+
+/** A summary lists this many requests. Each adds about 150 bytes to an agent's reports. */
+export const MAX_SLOWEST = 10;
+
+/** The slowest request of each such window becomes an exemplar. Shorter windows fill Prometheus's exemplar buffer sooner. */
+const WINDOW_MS = 5000;
+/** This many windows are kept. With pushes that are further apart, the earlier windows have no exemplar. */
+export const WINDOWS = 12;
+
+export const TRACE_ID = /^[\da-f]{32}$/;
+
+export function windowOf(endMs: number): number {
+  return Math.floor(endMs / WINDOW_MS);
+}
+
+/** Returns the slowest requests of all, and the slowest one of each recent window, in descending order of duration. */
+export function keptTraces(all: readonly TracedRequest[]): TracedRequest[] {
+  const sorted = all.toSorted((a, b) => b.durationMs - a.durationMs || (keyOf(a) < keyOf(b) ? -1 : 1));
+  const distinct = [...new Map(sorted.map((one) => [keyOf(one), one])).values()];
+  const lastWindow = Math.max(...all.map(({ endMs }) => windowOf(endMs)));
+  const seen = new Set<number>();
+  return distinct.filter(({ endMs }, rank) => {
+    const window = windowOf(endMs);
+    const isSlowestOfWindow = window > lastWindow - WINDOWS && !seen.has(window);
+    seen.add(window);
+    return rank < MAX_SLOWEST || isSlowestOfWindow;
+  });
+}
+
+/** A test that sets the header itself may use one id for several requests. */
+function keyOf({ traceId, member, durationMs, endMs, name }: TracedRequest): string {
+  return `${traceId} ${member} ${durationMs} ${endMs} ${name}`;
+}
