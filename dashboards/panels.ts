@@ -50,6 +50,8 @@ export interface Query {
   readonly expr: string;
   /** The name of the line in the legend. `{{label}}` is replaced by the value of that label. */
   readonly legend: string;
+  /** If true, the graph shows the sampled requests of a run with `trace` as dots. */
+  readonly hasExemplars?: boolean;
 }
 
 export interface PanelOptions {
@@ -175,12 +177,13 @@ function setUp<P extends AnyPanelBuilder>(
   // A panel without thresholds would get Grafana's default, which is red from 80 upwards.
   const steps = [{ value: null, color: "green" }, ...limits.map(([value, color]) => ({ value, color }))];
   panel.thresholds(new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(steps));
-  queries.forEach(({ expr, legend }, i) => {
+  queries.forEach(({ expr, legend, hasExemplars }, i) => {
     const target = new prometheus.DataqueryBuilder()
       .expr(withClassicQuantiles(expr))
       .legendFormat(legend)
       .refId(refId(i))
       .datasource(DATASOURCE);
+    if (hasExemplars === true) target.exemplar(true);
     // In this format Grafana subtracts the cumulative buckets of a classic histogram from each other.
     if (panel instanceof heatmap.PanelBuilder) target.format(prometheus.PromQueryFormat.Heatmap);
     panel.withTarget(isInstant ? target.instant().format(prometheus.PromQueryFormat.Table) : target.range());

@@ -241,10 +241,11 @@ const LATENCY: Row = {
       {
         title: "Request duration",
         description:
-          "Time from the actual start to the last byte. Percentiles come from the merged histograms of all agents and are never averaged.",
+          "Time from the actual start to the last byte. Percentiles come from the merged histograms of all agents and are never averaged. In a run with trace, dots are slow sampled requests with their trace_id.",
         unit: "s",
       },
-      ...[0.5, 0.95, 0.99, 0.999].map(quantile),
+      ...[0.5, 0.95, 0.99].map(quantile),
+      { ...quantile(0.999), hasExemplars: true },
     ),
     heat(
       {

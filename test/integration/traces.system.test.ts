@@ -36,7 +36,7 @@ it("three agents list the ten slowest sampled requests, and Prometheus has them 
   await using target = await startTarget((request, response) => {
     const [, id, flag] = TRACEPARENT.exec(request.headers["traceparent"]) ?? [];
     const rank = log.filter((entry) => entry.flag === flag && entry.url === "/").length;
-    // The slowest requests of all are not sampled. The gaps outlast the stalls of a busy machine.
+    // The slowest requests of all are not sampled. The delays outlast the stalls of a busy machine.
     const delayMs = request.url === "/" && rank < 10 ? (flag === "1" ? 3000 : 4500) + 100 * rank : 0;
     log.push({ url: request.url, id, flag, delayMs });
     response.statusCode = request.url === "/bad" ? 503 : 200;
@@ -118,8 +118,8 @@ const TESTS = {
       const client = new grpc.Client();
       client.load([], "echo.proto");
       export default function () {
-        http.get("${url}/own", { headers: { traceparent: "${OWN}" } });
-        check(http.get("${url}/bad", { responseCallback: http.expectedStatuses(500) }), { ok: (r) => r.status === 200 });
+        check(http.get("${url}/own", { headers: { traceparent: "${OWN}" } }), { never: () => false });
+        http.get("${url}/bad");
         client.connect("${h2}", { plaintext: true });
         client.invoke("t.S/Call", {});
         client.close();
@@ -151,6 +151,7 @@ for (const [kind, make] of Object.entries(TESTS)) {
     assert.equal(ids.size, requests);
     assert.equal(ids.get("/own"), OWN_ID);
     assert.deepEqual(summary.slowest.map(({ traceId }) => traceId).sort(), [...ids.values()].sort());
-    assert.equal(summary.failures[0].traceId, ids.get("/bad"));
+    assert.equal(summary.failures.length, kind === "a k6 script" ? 2 : 1);
+    for (const one of summary.failures) assert.equal(one.traceId, ids.get(one.kind === "check" ? "/own" : "/bad"));
   });
 }

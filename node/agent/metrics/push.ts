@@ -1,5 +1,6 @@
 // Starts an agent's metrics exporters (remote write and OTLP) and logs their status changes.
 
+import { withNewExemplars } from "../../metrics/catalogue/exemplars.ts";
 import type { OtlpEvent } from "../../outputs/otlp/otlp.ts";
 import type { SenderEvent } from "../../outputs/remote-write/sender.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
@@ -63,7 +64,7 @@ async function startOtlp(
       // Agents that shared an id would write to the same series.
       "service.instance.id": name,
     },
-    collect: () => metrics.read(),
+    collect: withNewExemplars(() => metrics.read()),
     now,
     onEvent: (status) => logOtlpStatus(status, log),
     onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
@@ -94,7 +95,7 @@ async function startRemoteWrite(
     intervalMs: config.intervalMs,
     maxAgeMs: config.maxAgeMs,
     common: ["loadswarm", identity.name, identity.node, identity.zone],
-    collect: () => metrics.read(),
+    collect: withNewExemplars(() => metrics.read()),
     now,
     onEvent: (status) => logRemoteWriteStatus(status, log),
     onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),

@@ -147,9 +147,7 @@ export function summarise(
     ...zonesOf(plan, merged.readings, takingPart(members, clock), isFinal(clock) ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
-    status: Object.fromEntries(merged.status),
-    errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged),
+    ...outcomesOf(merged),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
@@ -157,6 +155,14 @@ export function summarise(
     generator: generatorOf(run, merged, iterations, clock),
     series,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
+  };
+}
+
+function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failures"> {
+  return {
+    status: Object.fromEntries(merged.status),
+    errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
+    failures: failuresOf(merged),
   };
 }
 

@@ -1,5 +1,6 @@
 // Defines a reading, which is the value of a meter at one instant, and the functions that sum readings.
 
+import type { TracedRequest } from "../series/traces.ts";
 import { mergeSketch, type SketchData } from "../sketch.ts";
 import type { Meter } from "./meters.ts";
 
@@ -18,6 +19,8 @@ export interface Reading {
   readonly value: number | SketchData;
   /** The time at which a counter or histogram started counting, in milliseconds since the Unix epoch. */
   readonly startMs: number;
+  /** These sampled requests are among the values of a histogram. */
+  readonly exemplars?: readonly TracedRequest[] | undefined;
 }
 
 /**
@@ -47,7 +50,11 @@ export function addUp(readings: Iterable<Reading>, combine = sum): Reading[] {
   for (const reading of readings) {
     const key = readingKey(reading.meter, reading.labels, reading.tags);
     const other = byKey.get(key);
-    byKey.set(key, other === undefined ? reading : { ...other, value: combine(other.value, reading.value) });
+    const exemplars = reading.exemplars && { exemplars: [...(other?.exemplars ?? []), ...reading.exemplars] };
+    byKey.set(
+      key,
+      other === undefined ? reading : { ...other, value: combine(other.value, reading.value), ...exemplars },
+    );
   }
   return [...byKey.values()];
 }

@@ -4,6 +4,7 @@ import { DROP_REASONS, ERROR_KINDS, PHASES, type ScenarioTotals } from "../resul
 import { CHECKS, INTERNAL_PREFIX, ITERATION_FAILURES, type Series, type Tag } from "../series/series.ts";
 import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
+import { withExemplars } from "./exemplars.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
 import { addUp, type Label, labelValue, type Reading, readingKey } from "./reading.ts";
 
@@ -76,7 +77,7 @@ export function readingsOfRun(
   for (const one of series) addRequests(add, one, isFull);
   for (const one of series) addErrors(add, one, isFull);
   for (const one of series) addChecks(add, one, isFull);
-  return addUp(readings);
+  return withExemplars(addUp(readings), series);
 }
 
 function valueOf(tags: readonly Tag[], name: string): string {
@@ -125,7 +126,7 @@ function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
   const gauges = new Map<string, { atMs: number; add(): void }>();
   for (const { metric, tags, value } of series) {
     if (value.type === "requests" || value.type === "failures" || metric === CHECKS) continue;
-    if (metric.startsWith(INTERNAL_PREFIX)) continue;
+    if (value.type === "traces" || metric.startsWith(INTERNAL_PREFIX)) continue;
     const meter = customMeter(metric, value.type);
     const scenario = valueOf(tags, "scenario");
     const own = isFull ? tagLabels(tags, SCENARIO_TAG) : [];

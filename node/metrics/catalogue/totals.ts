@@ -34,6 +34,7 @@ export function totalsOf(readings: readonly Reading[]): Reading[] {
   return [...starts, ...addUp(partsOf(SUMS)), ...addUp(partsOf(MAXIMA), (a, b) => Math.max(Number(a), Number(b)))];
 }
 
-function asPartOf(total: Meter, { meter, labels, value, startMs }: Reading): Reading {
-  return { meter: total, labels: total.labels.map((name) => labels[meter.labels.indexOf(name)]!), value, startMs };
+function asPartOf(total: Meter, { meter, labels, value, startMs, exemplars }: Reading): Reading {
+  const own = total.labels.map((name) => labels[meter.labels.indexOf(name)]!);
+  return { meter: total, labels: own, value, startMs, ...(exemplars && { exemplars }) };
 }

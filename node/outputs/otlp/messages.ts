@@ -66,6 +66,11 @@ function metricOf({ name, help, unit, type, isCustom }: Meter, readings: readonl
     startTimeUnixNano: nanosecondsOf(Math.min(reading.startMs, atMs)),
     timeUnixNano: nanosecondsOf(atMs),
     ...valueOf(reading),
+    exemplars: reading.exemplars?.map(({ traceId, durationMs, endMs }) => ({
+      timeUnixNano: nanosecondsOf(endMs),
+      asDouble: durationMs / 1000,
+      traceId: Buffer.from(traceId, "hex"),
+    })),
   }));
   const base = { name, description: help, unit: UNITS[unit] };
   if (type === "gauge") return { ...base, gauge: { dataPoints } };

@@ -46,6 +46,19 @@ export function writePoints(writer: Writer, { series, points }: Entry, fields: P
   }
 }
 
+/** Grafana and Prometheus's OTLP receiver use this name for the label of an exemplar. */
+export const TRACE_LABEL = "trace_id";
+
+/** Writes the exemplars of a series as a field of the open TimeSeries message. The versions differ in their labels. */
+export function writeExemplars(writer: Writer, entry: Entry, field: number, writeLabel: (id: string) => void): void {
+  for (const { traceId, durationMs, endMs } of entry.exemplars ?? []) {
+    writer.uint32(tag(field, BYTES)).fork().uint32(tag(1, BYTES)).fork();
+    writeLabel(traceId);
+    writeNumber(writer.ldelim(), 2, durationMs / 1000);
+    writer.uint32(tag(3, VARINT)).int64(endMs).ldelim();
+  }
+}
+
 function writeNumber(writer: Writer, field: number, value: number | typeof STALE): void {
   writer.uint32(tag(field, FIXED64));
   if (value === STALE) writer.fixed64(STALE_BITS as never);

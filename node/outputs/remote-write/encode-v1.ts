@@ -2,7 +2,7 @@
 // https://prometheus.io/docs/specs/prw/remote_write_spec/
 
 import { Writer } from "protobufjs/minimal.js";
-import { BYTES, type PointFields, tag, writePoints } from "./encode-point.ts";
+import { BYTES, type PointFields, tag, TRACE_LABEL, writeExemplars, writePoints } from "./encode-point.ts";
 import type { Batch, Series } from "./series-table.ts";
 
 export const V1_FIELDS: PointFields = { series: 1, samples: 2, histograms: 4, sampleStart: null, histogramStart: null };
@@ -15,6 +15,13 @@ export function encodeV1(batch: Batch): Uint8Array {
   for (const entry of batch.entries) {
     writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labelsOf(entry.series));
     writePoints(writer, entry, V1_FIELDS);
+    writer.ldelim();
+    if (!entry.exemplars?.length) continue;
+    // Prometheus 2 reads the exemplars of a message before its histograms, and drops those of a series that is new.
+    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labelsOf(entry.series));
+    writeExemplars(writer, entry, 3, (id) =>
+      writer.uint32(tag(1, BYTES)).string(TRACE_LABEL).uint32(tag(2, BYTES)).string(id),
+    );
     writer.ldelim();
   }
   return writer.finish();

@@ -3,7 +3,7 @@
 
 import { Writer } from "protobufjs/minimal.js";
 import type { Meter, MeterType } from "../../metrics/catalogue/meters.ts";
-import { BYTES, type PointFields, tag, VARINT, writePoints } from "./encode-point.ts";
+import { BYTES, type PointFields, tag, TRACE_LABEL, VARINT, writeExemplars, writePoints } from "./encode-point.ts";
 import type { Batch } from "./series-table.ts";
 
 export const V2_FIELDS: PointFields = { series: 5, samples: 2, histograms: 3, sampleStart: 3, histogramStart: 17 };
@@ -29,6 +29,7 @@ export function encodeV2(batch: Batch): Uint8Array {
     for (let i = 0; i < labels.length; i++) series.uint32(symbol(labels[i]![0])).uint32(symbol(labels[i]![1]));
     series.ldelim();
     writePoints(series, entry, V2_FIELDS);
+    writeExemplars(series, entry, 4, (id) => series.uint32(symbol(TRACE_LABEL)).uint32(symbol(id)));
     let about = metadata.get(meter);
     if (about === undefined) metadata.set(meter, (about = metadataOf(meter, symbol)));
     series.raw(about).ldelim();

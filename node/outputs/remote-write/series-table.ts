@@ -32,6 +32,7 @@ export interface Series {
 export interface Entry {
   readonly series: Series;
   readonly points: readonly Point[];
+  readonly exemplars?: Reading["exemplars"];
 }
 
 export interface Batch {
@@ -53,6 +54,19 @@ export function seriesOf(reading: Reading, mode: HistogramMode): number {
 interface Known {
   readonly series: Series;
   atMs: number;
+}
+
+/** Gives a native histogram all its exemplars, and each bucket of a classic one those that it is the lowest to count. */
+function withExemplars(entries: readonly Entry[], exemplars: NonNullable<Reading["exemplars"]>): Entry[] {
+  let lowerMs = Number.NEGATIVE_INFINITY;
+  return entries.map((entry) => {
+    const le = entry.series.isHistogram ? "+Inf" : entry.series.labels.find(([name]) => name === "le")?.[1];
+    if (le === undefined) return entry;
+    const upperMs = le === "+Inf" ? Number.POSITIVE_INFINITY : 1000 * Number(le);
+    const own = exemplars.filter(({ durationMs }) => durationMs > lowerMs && durationMs <= upperMs);
+    lowerMs = upperMs;
+    return { ...entry, exemplars: own };
+  });
 }
 
 export class SeriesTable {
@@ -98,12 +112,14 @@ export class SeriesTable {
       const { meter, labels, value } = reading;
       if (paused?.has(meter)) continue;
       const key = readingKey(meter, labels, reading.tags);
+      const first = entries.length;
       if (typeof value === "number") this.#add(entries, atMs, key, reading, meter.name, null, value);
       else if (this.#mode === "native")
         this.#add(entries, atMs, key, reading, meter.name, null, nativeHistogram(value, MAX_BUCKETS, meter.isCustom));
       else
         for (const { suffix, le, value: number } of classicHistogram(value, meter.isCustom))
           this.#add(entries, atMs, `${key}\u0000${suffix}${le ?? ""}`, reading, meter.name + suffix, le, number);
+      if (reading.exemplars !== undefined) entries.push(...withExemplars(entries.splice(first), reading.exemplars));
     }
     for (const [key, known] of this.#known) {
       if (known.atMs === atMs || paused?.has(known.series.meter)) continue;

@@ -1,0 +1,45 @@
+// Attaches a run's sampled requests to the histograms of their durations, and lets an exporter send each only once.
+
+import { OTHER, type Series } from "../series/series.ts";
+import { RUN_METERS } from "./meters.ts";
+import { labelValue, type Reading, readingKey } from "./reading.ts";
+
+/** Where tags divide a request's durations among several histograms, the first one gets the exemplar. */
+export function withExemplars(readings: Reading[], series: readonly Series[]): Reading[] {
+  for (const request of series.flatMap(({ value }) => (value.type === "traces" ? value.requests : []))) {
+    const indexOf = (names: readonly string[]): number =>
+      readings.findIndex(
+        ({ meter, labels: [, scenario, name, outcome] }) =>
+          meter === RUN_METERS.requestDuration &&
+          scenario === labelValue(request.scenario) &&
+          names.includes(name!) &&
+          (outcome === "fail") === request.isFailed,
+      );
+    const exact = indexOf([labelValue(request.name)]);
+    const at = exact >= 0 ? exact : indexOf(["", OTHER]);
+    if (at >= 0) readings[at] = { ...readings[at]!, exemplars: [...(readings[at]!.exemplars ?? []), request] };
+  }
+  return readings;
+}
+
+/** Leaves each reading the exemplars that are later than those it had before, because Prometheus refuses any other. */
+export function withNewExemplars(read: () => Reading[]): () => Reading[] {
+  let latest = new Map<string, number>();
+  return () => {
+    const before = latest;
+    latest = new Map();
+    return read().map((reading) => {
+      if (reading.exemplars === undefined) return reading;
+      const key = readingKey(reading.meter, reading.labels, reading.tags);
+      let latestMs = before.get(key) ?? 0;
+      const exemplars = [];
+      for (const one of reading.exemplars.toSorted((a, b) => a.endMs - b.endMs || b.durationMs - a.durationMs)) {
+        if (one.endMs <= latestMs) continue;
+        exemplars.push(one);
+        latestMs = one.endMs;
+      }
+      latest.set(key, latestMs);
+      return { ...reading, exemplars };
+    });
+  };
+}
