@@ -1,10 +1,13 @@
 # syntax=docker/dockerfile:1
 # docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=true -t loadswarm:0.4.0 .
 # With Python and Locust: add --target locust, and tag the image loadswarm-locust.
+# With Java and JMeter: add --target jmeter, and tag the image loadswarm-jmeter.
 # Without a Docker daemon: npm run -s image -- --out loadswarm.tar
 
 ARG NODE=26-slim
 ARG DEBIAN=trixie-slim
+# The Groovy of JMeter 5.6 fails on recent versions of Java.
+ARG JAVA=17-jdk
 
 FROM node:${NODE} AS build
 # strip makes the Node binary a fifth smaller. No npm package needs a compiler.
@@ -18,7 +21,7 @@ RUN npm "$([ -e package-lock.json ] && echo ci || echo install)" --omit=dev --ig
 COPY . .
 RUN node k8s/image/assemble.ts /app
 
-# Both images add the program last, so that a change to it rebuilds no other layer.
+# All images add the program last, so that a change to it rebuilds no other layer.
 FROM debian:${DEBIAN} AS base
 # Node links to libatomic, which the base image lacks.
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
@@ -50,6 +53,22 @@ ENV LOADSWARM_PYTHON=/opt/locust/bin/python PATH=/opt/locust/bin:${PATH}
 USER 65532:65532
 COPY --from=build /app /app
 
-# The last stage is the default target, which has no Python.
+FROM eclipse-temurin:${JAVA} AS java
+# The adapter extends classes of JMeter, so this is the version that .ci/run tests.
+ARG JMETER=5.6.3
+ARG JMETER_SHA512=5978a1a35edb5a7d428e270564ff49d2b1b257a65e17a759d259a9283fc17093e522fe46f474a043864aea6910683486340706d745fcdf3db1505fd71e689083
+ADD https://archive.apache.org/dist/jmeter/binaries/apache-jmeter-${JMETER}.tgz /jmeter.tgz
+RUN echo "${JMETER_SHA512}  /jmeter.tgz" | sha512sum --check && mkdir /opt/jmeter \
+  && tar -xzf /jmeter.tgz -C /opt/jmeter --strip-components=1 --no-same-owner \
+  && rm -rf /opt/jmeter/docs /opt/jmeter/printable_docs
+
+FROM base AS jmeter
+# docs/from-jmeter.md shows how to add plug-ins.
+COPY --from=java /opt/java/openjdk /opt/java/openjdk
+COPY --from=java /opt/jmeter /opt/jmeter
+ENV LOADSWARM_JMETER=/opt/jmeter JAVA_HOME=/opt/java/openjdk PATH=/opt/java/openjdk/bin:${PATH}
+COPY --from=build /app /app
+
+# The last stage is the default target, which has neither Python nor Java.
 FROM base AS loadswarm
 COPY --from=build /app /app

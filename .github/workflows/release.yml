@@ -45,7 +45,7 @@ jobs:
       - name: Build and push the images
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          for target in loadswarm locust; do
+          for target in loadswarm locust jmeter; do
             suffix=""
             [ "$target" = loadswarm ] || suffix="-$target"
             docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=mode=max --target "$target" \

@@ -102,6 +102,14 @@ locust:
   digest: ""
   python: /opt/locust/bin/python
 
+# With this, agents have Java and run the JMeter plans that operators have signed. A JVM needs about 2Gi of resources.memory.
+jmeter:
+  enabled: false
+  # This replaces image.repository. It is the Dockerfile's target "jmeter", or an image that adds your plug-ins to it.
+  repository: loadswarm-jmeter
+  digest: ""
+  home: /opt/jmeter
+
 # With this, agents run the k6 scripts that operators have signed.
 allowScripts: false
 

@@ -156,7 +156,7 @@ export class Agent {
       clockBaseMs: this.#clock.baseMs,
       guard: config.guard,
       scriptMemoryBytes: config.scriptMemoryBytes ?? undefined,
-      python: config.python ?? undefined,
+      programs: config.programs,
       inputsOf: (run) => this.#support?.preparations.inputsOf(run) ?? NO_INPUTS,
       wantsSamples: (plan) => this.samples.areWantedFor(plan),
       onSamples: (run, batch) => this.samples.take(run, batch),
@@ -210,8 +210,9 @@ export class Agent {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
       // A solo agent's only run is published next and starts immediately, so the load threads must be ready.
       // For a script it needs a sandbox instead, whose failure to start is reported when the run is prepared.
-      // A locustfile needs neither.
-      if (config.allowScripts && config.python === null) solo.#engine.prepare("script").catch(() => {});
+      // A test that runs in another program needs neither.
+      if (config.allowScripts && Object.keys(config.programs).length === 0)
+        solo.#engine.prepare("script").catch(() => {});
       else if (!config.allowScripts) await solo.#engine.prepare();
       await solo.#startPushes(config);
       solo.#shell.start();

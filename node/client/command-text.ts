@@ -1,6 +1,8 @@
 // Writes the commands that hints advise. Each names the swarm again, because without the address or the context it
 // would act on another swarm.
 
+import { PROGRAMS } from "../tools/flags.ts";
+
 /** This is how a command line names a swarm. */
 export interface SwarmAddress {
   /** This is the value of --to. */
@@ -22,12 +24,19 @@ export function commandText(command: string, { to, context }: SwarmAddress, flag
 }
 
 /** Says how the agents in Kubernetes get what a refused test needs. A command cannot give it to them with the test. */
-export function remedyText(need: "target" | "script" | "python" | "secret", { to, context }: SwarmAddress): string {
+export function remedyText(
+  need: "target" | "script" | "secret",
+  { to, context }: SwarmAddress,
+  program?: string,
+): string {
   const swarm = { to: /^k8s:\/\/[^/]+/.exec(to)?.[0] ?? "k8s://NAMESPACE", context };
+  const tool = PROGRAMS.find(({ option }) => option.name === program)?.imageFlag.name;
   const remedy = {
     target: `list all targets in \`${commandText("up", swarm, "--allow-target HOST,…")}\` or in the chart's allowTargets`,
-    script: "the agents of `up` run scripts, and those of the chart need its values allowScripts and operators",
-    python: `use \`${commandText("up", swarm, "--locust")}\`, or the chart's values locust.enabled and operators`,
+    script:
+      tool === undefined
+        ? "the agents of `up` run scripts, and those of the chart need its values allowScripts and operators"
+        : `use \`${commandText("up", swarm, `--${tool}`)}\`, or the chart's values ${tool}.enabled and operators`,
     secret: "secrets come from the Secret that the chart's value runSecrets names",
   }[need];
   return `In Kubernetes, ${remedy}.`;

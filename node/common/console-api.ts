@@ -44,8 +44,8 @@ export interface LoadedUpload extends Validation {
 export interface UploadJob {
   readonly contentType: string;
   readonly scriptRefusal: string | null;
-  /** The agent's Python, which imports a locustfile. */
-  readonly python: string | null;
+  /** The paths of the agent's programs by their names, such as that of the Python that imports a locustfile. */
+  readonly programs: Readonly<Record<string, string>>;
   /** The distinct zones of the members. */
   readonly zones: readonly string[];
   /** The folder for the results. It is null if the upload is only validated. */

@@ -296,7 +296,8 @@ describe("the Helm chart", { skip }, () => {
   });
 
   it("renders the same without the values that the last release lacks, as in an upgrade with --reuse-values", () => {
-    const added = `image.digest locust.digest imagePullSecrets commonLabels commonAnnotations affinity env envFrom
+    const added =
+      `image.digest locust.digest jmeter imagePullSecrets commonLabels commonAnnotations affinity env envFrom
       extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext`.split(/\s+/);
     assert.deepEqual(templated(Object.fromEntries(added.map((name) => [name, null]))), templated());
   });

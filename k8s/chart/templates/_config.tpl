@@ -9,8 +9,9 @@
 {{- with (.Values.mesh).join }}{{ $_ := set $data "LOADSWARM_JOIN" (join "," .) }}{{ end }}
 {{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}
 {{- if .Values.plan }}{{ $_ := set $data "LOADSWARM_PUBLISH" "/etc/loadswarm/plan/plan.yaml" }}{{ end }}
-{{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
+{{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
 {{- if (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_PYTHON" .Values.locust.python }}{{ end }}
+{{- if (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_JMETER" .Values.jmeter.home }}{{ end }}
 {{- if .Values.script.source }}
 {{- $_ := set $data "LOADSWARM_PUBLISH" (printf "/etc/loadswarm/plan/%s" .Values.script.name) }}
 {{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}

@@ -35,6 +35,11 @@
 
 {{- define "loadswarm.image" -}}
 {{- $image := ternary .Values.locust .Values.image ((.Values.locust).enabled | default false) -}}
+{{- if (.Values.jmeter).enabled -}}
+{{- if and (.Values.locust).enabled (ne .Values.locust.repository .Values.jmeter.repository) }}{{ fail "locust and jmeter need one image that has both, so give them the same repository" }}{{ end -}}
+{{- if and .Values.image.digest (not .Values.jmeter.digest) }}{{ fail "image.digest is not that of the image with Java, so set jmeter.digest" }}{{ end -}}
+{{- $image = .Values.jmeter -}}
+{{- end -}}
 {{- if and .Values.image.digest (not $image.digest) }}{{ fail "image.digest is not that of the image with Python, so set locust.digest" }}{{ end -}}
 {{- printf "%s:%s" $image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
 {{- with $image.digest }}@{{ . }}{{ end -}}

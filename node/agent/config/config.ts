@@ -5,12 +5,14 @@ import { hostname } from "node:os";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { findPython, type PythonSettings } from "../../engine/base/find-python.ts";
 import { allowEntryError, type GuardPolicy } from "../../engine/base/guard.ts";
+import type { Programs } from "../../engine/base/program.ts";
+import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import { type Advertise, parseAdvertise } from "../../mesh/addresses.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { toolOfDocument } from "../../plan/tools.ts";
+import { type NamedPrograms, PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { isOperator } from "../../wire/permit.ts";
 import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
@@ -26,7 +28,7 @@ import {
 
 export { isLoopback };
 
-export interface AgentConfig extends ApiAccessConfig {
+export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
   /** Agents of other networks reach this one at this `HOST:PORT`, or with "none" only through a relay. */
@@ -63,9 +65,7 @@ export interface AgentConfig extends ApiAccessConfig {
   readonly planAtStartBlobs?: ReadonlyMap<string, Uint8Array>;
   /** The agent runs k6 scripts only if this is true. */
   readonly allowScripts?: boolean;
-  /** The agent runs locustfiles only if it is given a Python, by its path or its name on the PATH. */
-  readonly python?: string | null;
-  /** If true, Python gets this process's variables and working directory, as it does for `run`. */
+  /** If true, a program such as Python gets this process's variables and working directory, as it does for `run`. */
   readonly isPythonLocal?: boolean;
   /** The process that runs one script may use this much memory. Null means a share of the container's memory. */
   readonly scriptMemoryBytes?: number | null;
@@ -112,7 +112,7 @@ export interface CheckedConfig {
   readonly metricsDetail: Detail | "auto";
   readonly planAtStartBlobs: ReadonlyMap<string, Uint8Array>;
   readonly allowScripts: boolean;
-  readonly python: PythonSettings | null;
+  readonly programs: Programs;
   readonly scriptMemoryBytes: number | null;
   readonly secretsDir: string | null;
   /** The files with the agent's own credentials. No run gets them as secrets, even if they lie in `secretsDir`. */
@@ -170,7 +170,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     metricsDetail: checkDetail(config.metricsDetail ?? REMOTE_WRITE_DEFAULTS.detail),
     planAtStartBlobs: config.planAtStartBlobs ?? new Map(),
     allowScripts: config.allowScripts ?? false,
-    python: config.python ? { path: findPython(config.python, process.env), isLocal: !!config.isPythonLocal } : null,
+    programs: checkPrograms(config),
     scriptMemoryBytes: config.scriptMemoryBytes ?? null,
     secretsDir: checkSecretsDir(config.secretsDir ?? null),
     ownKeyFiles: ownKeyFilesOf(config),
@@ -181,12 +181,23 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   };
 }
 
+function checkPrograms(config: AgentConfig): Programs {
+  const entries = Object.entries(programsIn(config)).flatMap(([name, named]) => {
+    if (!named) return [];
+    const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === name)!;
+    return [[name, { path: tool.findProgram!(named, process.env), isLocal: !!config.isPythonLocal }]];
+  });
+  return Object.fromEntries(entries);
+}
+
 /** Without this check the mistake would show only in the log, once enough agents have joined. */
-function checkOwnScript({ planAtStart, allowScripts, python }: AgentConfig): void {
+function checkOwnScript(config: AgentConfig): void {
+  const { planAtStart, allowScripts } = config;
   const { noun, traits } = toolOfDocument(planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {});
-  if (traits.program === "python" && !(allowScripts && python)) {
+  const needed = PROGRAMS.find(({ option }) => option.name === traits.program)?.option;
+  if (needed !== undefined && !(allowScripts && config[needed.name])) {
     const message = `--publish names a ${noun}, and this agent runs none`;
-    throw new LoadswarmError("CONFIG_INVALID", message, "add --allow-scripts and --python PATH");
+    throw new LoadswarmError("CONFIG_INVALID", message, `add --allow-scripts and --${needed.name} ${needed.value}`);
   }
   if (allowScripts === true || !traits.hasCode) return;
   throw new LoadswarmError(

@@ -14,7 +14,7 @@ import { isLoopback } from "../config/loopback.ts";
 
 type Settings = Pick<
   CheckedConfig,
-  "allowScripts" | "python" | "operators" | "planAtStart" | "listen" | "api" | "apiAccess" | "join" | "joinNames"
+  "allowScripts" | "programs" | "operators" | "planAtStart" | "listen" | "api" | "apiAccess" | "join" | "joinNames"
 >;
 type Member = Pick<MemberRecord, "addresses" | "api">;
 
@@ -27,16 +27,16 @@ export class ScriptPolicy {
     this.#members = members;
   }
 
-  /** The path of the Python that runs locustfiles, or null if the agent has none. */
-  get python(): string | null {
-    return this.#config.python?.path ?? null;
+  /** The paths of the agent's programs, by their names. */
+  get programs(): Record<string, string> {
+    return Object.fromEntries(Object.entries(this.#config.programs).map(([name, program]) => [name, program!.path]));
   }
 
   /** Returns why the agent may not run the script of the plan with this hash, or null if it may. */
   refusalOf(hash: string, plan?: Plan): string | null {
-    const { allowScripts, python, operators, planAtStart } = this.#config;
-    if (plan?.program === "python" && python === null)
-      return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --python${allowScripts ? "" : " and --allow-scripts"}`;
+    const { allowScripts, programs, operators, planAtStart } = this.#config;
+    if (plan?.program !== undefined && programs[plan.program] === undefined)
+      return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --${plan.program}${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
     // With operators, every run that reaches this point has a verified permit or is the agent's own.
     if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;

@@ -58,9 +58,9 @@ async function uploadOf({ headers, raw }: FastifyRequest, reply: FastifyReply, a
   }
   const gone = new AbortController();
   reply.raw.once("close", () => gone.abort());
-  const { python } = (await agent.support()).scripts;
+  const { programs } = (await agent.support()).scripts;
   const zones = [...new Set(agent.members().map(({ zone }) => zone))];
-  return { body: raw, contentType, signal: gone.signal, scriptRefusal: await scriptRefusalOf(agent), python, zones };
+  return { body: raw, contentType, signal: gone.signal, scriptRefusal: await scriptRefusalOf(agent), programs, zones };
 }
 
 async function storeFiles(agent: Agent, { blobs = [] }: LoadedUpload, folder: string): Promise<void> {

@@ -1,8 +1,9 @@
 // Defines the options of `loadswarm agent`.
 
-import { ENV, MAX_FILES_SIZE, MIN_AGENTS, PYTHON, ZONES } from "../../loader/options/source-options.ts";
+import { ENV, MAX_FILES_SIZE, MIN_AGENTS, ZONES } from "../../loader/options/source-options.ts";
 import { TARGET, TARGET_URL } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -118,14 +119,14 @@ export const AGENT = [
     name: "allow-scripts",
     type: "boolean",
     default: false,
-    help: "run JavaScript in a sandbox, and with --python run Python without one; beyond loopback, only signed code and that of --publish",
+    help: "run JavaScript in a sandbox, and the code of the programs below without one; beyond loopback, only signed code and that of --publish",
   },
-  { ...PYTHON, help: "with --allow-scripts, run locustfiles in this Python, which must have Locust" },
+  ...PROGRAMS.map(({ option, agentHelp }) => ({ ...option, help: agentHelp })),
   {
     name: "local-python",
     type: "boolean",
     default: false,
-    help: "give Python this agent's variables and working directory, as the agents of run do",
+    help: "give those programs this agent's variables and working directory, as the agents of run do",
   },
   MAX_FILES_SIZE,
   {

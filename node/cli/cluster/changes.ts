@@ -1,8 +1,9 @@
 // Says what `up` will change in a swarm that exists, and which of those changes an active run would not survive.
 
 import { formatDuration } from "../../plan/syntax/units.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { CHECKSUM, type KubeObject, nameOf } from "./objects.ts";
-import { imageOf, type Settings } from "./settings.ts";
+import { imageOf, programsOf, type Settings } from "./settings.ts";
 
 const listed = (items: readonly string[]): string => items.join(",");
 
@@ -17,7 +18,12 @@ const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
   "remote-write-interval": ({ intervalMs }) => (intervalMs === undefined ? "" : formatDuration(intervalMs)),
   "remote-write-histograms": ({ histograms = "" }) => histograms,
   "metrics-detail": ({ detail = "" }) => detail,
-  locust: ({ hasLocust }) => String(hasLocust),
+  ...Object.fromEntries(
+    PROGRAMS.map((program) => [
+      program.imageFlag.name,
+      (settings: Settings) => String(programsOf(settings).includes(program)),
+    ]),
+  ),
   "pull-secret": ({ pullSecret }) => pullSecret,
   toleration: ({ tolerations }) => listed(tolerations),
   "node-selector": ({ nodeSelector }) => listed(nodeSelector),
@@ -54,7 +60,8 @@ export function harmOf(change: Change): string | null {
     before[key].filter((item) => !after[key].includes(item));
   if (dropped("allowTargets").length > 0)
     return `the agents could no longer load ${dropped("allowTargets").join(", ")}, because --allow-target replaces the list`;
-  if (before.hasLocust && !after.hasLocust) return "the agents could no longer run locustfiles";
+  const lost = programsOf(before).find((program) => !programsOf(after).includes(program));
+  if (lost !== undefined) return `the agents could no longer run ${lost.tests}`;
   if (before.zone !== after.zone) return "the agents would leave their zone";
   const admitsFewer = after.meshFrom.length > 0 && (before.meshFrom.length === 0 || dropped("meshFrom").length > 0);
   if (before.mesh !== "closed" && (before.mesh !== after.mesh || admitsFewer))

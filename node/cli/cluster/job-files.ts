@@ -7,6 +7,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { load, type Loaded } from "../../loader/load.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import type { Environment } from "../../loader/source.ts";
+import { programsIn } from "../../tools/flags.ts";
 import { errorOf } from "../source/load-source.ts";
 
 /** The API server refuses a ConfigMap whose values are larger together. */
@@ -60,7 +61,10 @@ export async function checkCopy(
   files: JobFiles,
 ): Promise<void> {
   const [before, root] = [process.cwd(), realpathSync(mkdtempSync(join(tmpdir(), "loadswarm-job-")))];
-  const python = values.python?.includes(sep) ? resolve(values.python) : (values.python ?? null);
+  const programs = Object.entries(programsIn(values)).map(([name, path]) => [
+    name,
+    path?.includes(sep) ? resolve(path) : path,
+  ]);
   const refusal = (problem: string) =>
     new LoadswarmError(
       "PLAN_UNREADABLE",
@@ -74,7 +78,7 @@ export async function checkCopy(
     }
     mkdirSync(join(root, files.cwd), { recursive: true });
     process.chdir(join(root, files.cwd));
-    const result = await load(source, { ...values, python }, { env });
+    const result = await load(source, { ...values, ...Object.fromEntries(programs) }, { env });
     if (!result.ok) throw refusal(errorOf(result).message);
     const outside = result.files.find((file) => !resolve(file).startsWith(root + sep) && isFile(file));
     if (outside !== undefined) throw refusal(`it reads ${outside} by that absolute path`);

@@ -3,6 +3,7 @@
 import { shellWord } from "../../client/command-text.ts";
 import { kubectlText, type Place } from "../../client/kubernetes/failures.ts";
 import { nodeLabelsOf, type Workload } from "../../client/kubernetes/pods.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { isOnLaptop, loadImageText } from "./laptop.ts";
 import { conditionOf, type Fields, type KubeObject, PACKAGE } from "./objects.ts";
 
@@ -125,7 +126,8 @@ function ofImage(pod: KubeObject, observed: Observed): Problem | null {
 }
 
 function buildHint(place: Place, image: string): string {
-  const source = `${/-locust[:@]/.test(image) ? "--target locust " : ""}${shellWord(PACKAGE)}`;
+  const target = PROGRAMS.map(({ imageFlag }) => imageFlag.name).find((name) => new RegExp(`-${name}[:@]`).test(image));
+  const source = `${target === undefined ? "" : `--target ${target} `}${shellWord(PACKAGE)}`;
   if (isOnLaptop(place)) {
     const commands = [`docker build -t ${image} ${source}`, loadImageText(place, image) ?? []].flat();
     return `Build it for this cluster, which needs no registry: ${commands.join(" && ")}`;
@@ -143,7 +145,7 @@ function ofContainer(pod: KubeObject, observed: Observed): Problem | null {
     return { text: "the agents run out of memory", hint: "Give them more with --memory.", limitMs: LASTING_MS };
   if (ended) {
     const hint =
-      "Check that --image is loadswarm's, for the nodes' architecture, and with --locust the one that has Python.";
+      "Check that --image is loadswarm's, for the nodes' architecture, and with a flag such as --locust the one that has that tool.";
     const text = `the agents exit with code ${ended.exitCode}${ended.message ? `: ${ended.message}` : ""}`;
     return { text, hint, limitMs: LASTING_MS, crashedPod: pod.metadata.name };
   }

@@ -7,6 +7,7 @@ import { ownVersion } from "../../agent/version.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { capacityFor } from "../capacity/capacity.ts";
 import { type PushingSwarm, type PushSettings, pushesSentence } from "../capacity/pushes.ts";
@@ -30,7 +31,8 @@ export interface Settings extends Site, Placement, PushSettings {
   readonly memoryMiB: number;
   readonly allowTargets: readonly string[];
   readonly remoteWriteUrl: string;
-  readonly hasLocust: boolean;
+  /** The image has the program of a tool if its field is true, such as `hasLocust`. */
+  readonly [field: `has${string}`]: boolean | undefined;
   readonly pullSecret: string;
   /** If this is empty, each pod keeps the history in a volume of its own. */
   readonly historyClaim: string;
@@ -46,7 +48,6 @@ export const DEFAULTS: Settings = {
   memoryMiB: 1024,
   allowTargets: [],
   remoteWriteUrl: "",
-  hasLocust: false,
   pullSecret: "",
   historyClaim: "",
   assignsUserIds: false,
@@ -65,7 +66,7 @@ const MAX_AGENTS = 10_000;
 
 /** Returns the settings that the flags change. @throws LoadswarmError USAGE, CONFIG_INVALID */
 export function givenSettings(values: Invocation<"up">["values"]): Partial<Settings> {
-  const { image, agents, daemonset, cpu, memory, locust } = values;
+  const { image, agents, daemonset, cpu, memory } = values;
   const { "allow-target": allowTargets, "remote-write-url": remoteWriteUrl, "pull-secret": pullSecret } = values;
   if ([agents !== null, daemonset, values.for !== null].filter(Boolean).length > 1)
     throw new LoadswarmError(
@@ -97,7 +98,12 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ...(memory !== null && { memoryMiB: Math.ceil(memory / 2 ** 20) }),
     ...(allowTargets !== null && { allowTargets }),
     ...(remoteWriteUrl !== null && { remoteWriteUrl }),
-    ...(locust !== null && { hasLocust: locust }),
+    ...Object.fromEntries(
+      PROGRAMS.flatMap((program) => {
+        const isWanted = (values as Record<string, unknown>)[program.imageFlag.name] ?? null;
+        return isWanted === null ? [] : [[fieldOf(program), isWanted]];
+      }),
+    ),
     ...(pullSecret !== null && { pullSecret }),
     ...(historyClaim !== null && { historyClaim }),
     ...givenPushes(values),
@@ -130,9 +136,26 @@ function millicoresOf(text: string): number {
   throw new LoadswarmError("USAGE", message, "Write it as 2, 0.25 or 250m.");
 }
 
-/** A release writes the repositories to which it has pushed its images into the chart's values. */
-export function imageOf({ image, hasLocust }: Settings): string {
-  return image ?? `${manifest("chart/values.yaml")[hasLocust ? "locust" : "image"].repository}:${ownVersion()}`;
+type Program = (typeof PROGRAMS)[number];
+
+const fieldOf = ({ imageFlag: { name } }: Program) => `has${name[0]!.toUpperCase()}${name.slice(1)}` as const;
+
+export function programsOf(settings: Settings): Program[] {
+  return PROGRAMS.filter((program) => settings[fieldOf(program)]);
+}
+
+/**
+ * A release writes the repositories to which it has pushed its images into the chart's values.
+ * @throws LoadswarmError USAGE if none of those images has all programs
+ */
+export function imageOf(settings: Settings): string {
+  if (settings.image !== null) return settings.image;
+  const [name = "image", other] = programsOf(settings).map(({ imageFlag }) => imageFlag.name);
+  if (other !== undefined) {
+    const hint = `Give --image one that has both, or turn one off, as in --${name}=false.`;
+    throw new LoadswarmError("USAGE", `no image of loadswarm serves both --${name} and --${other}`, hint);
+  }
+  return `${manifest("chart/values.yaml")[name].repository}:${ownVersion()}`;
 }
 
 /** Returns the size that `plan-capacity` computes for a test with its defaults. @throws LoadswarmError */
@@ -165,5 +188,6 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   for (const note of [...assumptionsOf(plan, cost), remedy, ...pushLines(settings, agents, workload)])
     io.stderr.write(`  note: ${printable(note)}\n`);
   const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
-  return { replicas: agents, memoryMiB, ...(plan.program === "python" && { hasLocust: true }) };
+  const program = PROGRAMS.find(({ option }) => option.name === plan.program);
+  return { replicas: agents, memoryMiB, ...(program && { [fieldOf(program)]: true }) };
 }

@@ -12,7 +12,7 @@ import {
   withoutUserIds,
 } from "./objects.ts";
 import { placed } from "./placement.ts";
-import { imageOf, type Settings } from "./settings.ts";
+import { imageOf, programsOf, type Settings } from "./settings.ts";
 import { atSite, meshPolicies } from "./sites.ts";
 
 /** The ConfigMap keeps the settings under this annotation, for the next `up`. */
@@ -54,7 +54,7 @@ function pullSecretsOf({ pullSecret }: Settings): Fields {
 }
 
 function configOf(settings: Settings, operator: string): KubeObject {
-  const { allowTargets, remoteWriteUrl, intervalMs, histograms, detail, hasLocust, zone, join } = settings;
+  const { allowTargets, remoteWriteUrl, intervalMs, histograms, detail, zone, join } = settings;
   const config = manifest("base/config.yaml");
   config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
   Object.assign(config["data"], {
@@ -69,7 +69,9 @@ function configOf(settings: Settings, operator: string): KubeObject {
     ...(intervalMs !== undefined && { LOADSWARM_REMOTE_WRITE_INTERVAL: `${intervalMs}ms` }),
     ...(histograms !== undefined && { LOADSWARM_REMOTE_WRITE_HISTOGRAMS: histograms }),
     ...(detail !== undefined && { LOADSWARM_METRICS_DETAIL: detail }),
-    ...(hasLocust && { LOADSWARM_PYTHON: "/opt/locust/bin/python" }),
+    ...Object.fromEntries(
+      programsOf(settings).map(({ option, pathInImage }) => [`LOADSWARM_${option.name.toUpperCase()}`, pathInImage]),
+    ),
     ...(zone !== "" && { LOADSWARM_ZONE: zone }),
     ...(join.length > 0 && { LOADSWARM_JOIN: join.join(",") }),
   });

@@ -23,7 +23,7 @@ import type { RunSource } from "../follow/follow.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
 import { swarmSource, watchingClient, clientOf, fetchZones } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { localPython } from "../local/local-python.ts";
+import { localPrograms } from "../local/local-programs.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
@@ -87,7 +87,7 @@ async function withGenerator(
   if (values.to === null) {
     const local = { ...values, "allow-target": await allowedTargets(loaded.plan, values["allow-target"], io) };
     return withLocalSwarm(
-      { ...local, python: localPython(loaded.plan, values.python, io), localZones: zonesNeededBy(loaded.plan) },
+      { ...local, ...localPrograms(loaded.plan, values, io), localZones: zonesNeededBy(loaded.plan) },
       loaded.hasCode,
       io,
       (swarm) => use((document) => swarm.start(document, file, loaded.blobs)),

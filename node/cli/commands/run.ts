@@ -11,7 +11,7 @@ import { bounded } from "../follow/bounded-source.ts";
 import type { Follower } from "../follow/follow.ts";
 import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
-import { localPython } from "../local/local-python.ts";
+import { localPrograms } from "../local/local-programs.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
@@ -39,7 +39,7 @@ export async function command(
   const allowed = await allowedTargets(plan ?? { targets: [] }, given["allow-target"], io);
   const values = { ...given, ...pushes, "allow-target": allowed };
   const needs = {
-    python: plan === null ? null : localPython(plan, given.python, io),
+    ...localPrograms(plan, given, io),
     localZones: plan === null ? [] : zonesNeededBy(plan),
   };
   const allowsScripts = tool?.traits.hasCode ?? (await preparing).loaded.hasCode;

@@ -114,7 +114,7 @@ function refusalHint({ plan }: LoadedPlan, { faults }: RefusedError, address: Sw
   if (faults.some(({ path }) => path === "target")) hints.push(remedyText("target", address));
   // An agent that cannot run a plan at all names no key of it.
   if (faults.some(({ path }) => path === "")) {
-    if (plan.hasCode) hints.push(remedyText(plan.program === "python" ? "python" : "script", address));
+    if (plan.hasCode) hints.push(remedyText("script", address, plan.program));
     if (secretNames(plan).length > 0) hints.push(remedyText("secret", address));
   }
   return hints.join(" ");

@@ -5,6 +5,7 @@ import type { Io } from "../../common/io.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
 import type { MAX_FILES_SIZE } from "../../loader/options/source-options.ts";
 import type { Values } from "../../loader/options/spec.ts";
+import { type NamedPrograms, programsIn } from "../../tools/flags.ts";
 import type { AGENTS, ENGINE } from "../args/common-options.ts";
 import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
 import type { RunSource } from "../follow/follow.ts";
@@ -16,18 +17,17 @@ import { type RunningAgent, startAgent } from "./start-agent.ts";
 const JOIN_TIMEOUT_MS = 20_000;
 
 type Options = readonly [...typeof ENGINE, ...typeof PUSH, typeof AGENTS, typeof MAX_FILES_SIZE];
-type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> & {
-  readonly "log-level": string;
-  readonly ui?: boolean;
-  /** The agents take these zones in turn, so that a test with zones can be tried on one machine. */
-  readonly localZones: readonly string[];
-  /** The agents run locustfiles in this Python (local-python.ts). */
-  readonly python?: string | null;
-  /** Serves the console at this address, with the form of a locustfile. */
-  readonly served?: { readonly api: string; readonly locustForm: LocustFormHandler };
-  /** The console listens here instead of on a free port. */
-  readonly "ui-address"?: string;
-};
+type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> &
+  NamedPrograms & {
+    readonly "log-level": string;
+    readonly ui?: boolean;
+    /** The agents take these zones in turn, so that a test with zones can be tried on one machine. */
+    readonly localZones: readonly string[];
+    /** Serves the console at this address, with the form of a locustfile. */
+    readonly served?: { readonly api: string; readonly locustForm: LocustFormHandler };
+    /** The console listens here instead of on a free port. */
+    readonly "ui-address"?: string;
+  };
 
 export interface LocalSwarm {
   /** The address of the console, or null without --ui. */
@@ -107,7 +107,7 @@ async function startAgents(
     node: "",
     allowTargets: values["allow-target"],
     allowScripts,
-    python: values.python ?? null,
+    ...programsIn(values),
     isPythonLocal: true,
     secretsDir: values["secrets-dir"],
     scriptMemoryBytes: values["script-memory"],
@@ -122,7 +122,8 @@ async function startAgents(
   for (const name of ["swarm-key", "secrets-dir", "script-memory", "max-files-size"] as const)
     if (values[name] !== null) flags.push(`--${name}`, String(values[name]));
   if (allowScripts) flags.push("--allow-scripts");
-  if (config.python !== null) flags.push("--python", config.python, "--local-python");
+  for (const [name, path] of Object.entries(programsIn(values)))
+    if (path !== null) flags.push(`--${name}`, path, "--local-python");
   if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
   const { untilMembers, withoutSettings } = await import("./spawn-agents.ts");
   const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };

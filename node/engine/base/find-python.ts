@@ -1,33 +1,13 @@
 // Finds the Python that runs locustfiles.
 
-import { accessSync, constants, readFileSync, statSync } from "node:fs";
-import { basename, delimiter, dirname, join, resolve } from "node:path";
+import { readFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import { findProgram, isProgram, type Variables } from "./program.ts";
 
-export type Variables = Readonly<Record<string, string | undefined>>;
-
-export interface PythonSettings {
-  readonly path: string;
-  /** If true, the agent belongs to a command of the user, whose variables and working directory the file keeps. */
-  readonly isLocal: boolean;
-}
+export type { Variables };
 
 const NO_PYTHON = "Install Python 3 and Locust (pip install locust), or name your Python with --python.";
-
-function isProgram(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
-}
-
-/** Links are not followed, because a virtual environment is recognised by the path of its link. */
-function findProgram(name: string, env: Variables): string | undefined {
-  const folders = name.includes("/") ? [""] : (env["PATH"] ?? "").split(delimiter).filter(Boolean);
-  return folders.map((folder) => resolve(folder, name)).find(isProgram);
-}
 
 /** pip writes the path of its Python into the first line of a command, or into the second if it is long. */
 function pythonOfCommand(path: string): string | undefined {

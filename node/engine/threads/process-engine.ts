@@ -3,10 +3,10 @@
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
-import type { PythonSettings } from "../base/find-python.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { Mailbox } from "../base/mailbox.ts";
 import type { OpenCounts } from "../base/open-count.ts";
+import type { Programs } from "../base/program.ts";
 import type { RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "./listener.ts";
@@ -37,8 +37,8 @@ export interface ToolEngineOptions extends EngineListener {
   readonly workers: number;
   readonly clock: SharedClock;
   readonly guard: GuardPolicy;
-  /** Tests that need Python run only if this is set. */
-  readonly python?: PythonSettings | undefined;
+  /** A test that needs a program runs only if this has it. */
+  readonly programs?: Programs;
   /** Resolves to the present summary of a run, from the whole swarm. */
   gather?(run: string): Promise<object>;
   /** Returns null if the processes of the run exchange no messages with a command. */

@@ -3,6 +3,7 @@
 import { Registry } from "../../common/registry.ts";
 import type { PlanTool } from "../../plan/tools.ts";
 import type { Plan } from "../../plan/types.ts";
+import type { Variables } from "../base/program.ts";
 import type { EngineFactory } from "./process-engine.ts";
 import type { Runners, Runtime } from "./runners.ts";
 
@@ -11,6 +12,8 @@ export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
   runtime?(): Runtime;
   /** Runs the test in processes of its own. */
   engine?(): EngineFactory;
+  /** Returns the absolute path of `traits.program`, which the user may have named. @throws LoadswarmError CONFIG_INVALID */
+  findProgram?(named: string | null, env: Variables): string;
 }
 
 export const ENGINE_TOOLS = new Registry<EngineTool>();

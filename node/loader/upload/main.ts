@@ -9,6 +9,7 @@ import type { Diagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { LogLine } from "../../engine/base/resources.ts";
 import "../../tools/table.ts";
+import { programsIn } from "../../tools/flags.ts";
 import { describePlan, descriptionText } from "../describe-plan.ts";
 import { load } from "../load.ts";
 import { isInside, unpack } from "./form.ts";
@@ -25,7 +26,7 @@ const { existsSync } = fs;
 fs.existsSync = (path) => process.permission.has("fs.read", resolve(String(path))) && existsSync(path);
 syncBuiltinESMExports();
 
-async function loadUpload({ contentType, scriptRefusal, python, zones, results }: UploadJob): Promise<LoadedUpload> {
+async function loadUpload({ contentType, scriptRefusal, programs, zones, results }: UploadJob): Promise<LoadedUpload> {
   const { source, values } = await unpack(process.stdin, contentType);
   const logged: Diagnostic[] = [];
   const onLog = ({ level, text }: LogLine): void => {
@@ -33,7 +34,7 @@ async function loadUpload({ contentType, scriptRefusal, python, zones, results }
   };
   const refusal = scriptRefusal === null ? null : `this agent takes no uploaded script: ${scriptRefusal}`;
   const notUploaded = new LoadswarmError("PLAN_UNREADABLE", `${source} refers to a file that was not uploaded`, "");
-  const options = { ...values, python, swarmZones: async () => zones };
+  const options = { ...values, ...programsIn(programs), swarmZones: async () => zones };
   const result = await load(source, options, { origin: "upload", scriptRefusal: refusal, onLog }).catch(
     (error: NodeJS.ErrnoException) => Promise.reject(error.code === "ERR_ACCESS_DENIED" ? notUploaded : error),
   );

@@ -1,6 +1,22 @@
 // Defines the options that commands accept for locustfiles.
 
-import { flag } from "../../loader/options/spec.ts";
+import { flag, option, toggle } from "../../loader/options/spec.ts";
+
+export const PROGRAM = {
+  option: option(
+    "python",
+    "string",
+    "PATH",
+    "Python for locustfiles (default: the active virtual environment, that of locust, or python3)",
+  ),
+  agentHelp: "with --allow-scripts, run locustfiles in this Python, which must have Locust",
+  imageFlag: {
+    ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"),
+    default: null,
+  },
+  pathInImage: "/opt/locust/bin/python",
+  tests: "locustfiles",
+} as const;
 
 export const INCLUDE = flag(
   "include",

@@ -28,6 +28,11 @@ export const locust: Tool = {
   format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
   sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
   engine: () => (require("./runtime/engine.ts") as typeof import("./runtime/engine.ts")).createEngine,
+  findProgram: (named, env) =>
+    (require("../../engine/base/find-python.ts") as typeof import("../../engine/base/find-python.ts")).findPython(
+      named,
+      env,
+    ),
   summary: () => (require("./summary.ts") as typeof import("./summary.ts")).locustOf,
   hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
   command: {

@@ -6,7 +6,8 @@ import type { EngineFactory } from "../../../engine/threads/process-engine.ts";
 import { LocustRun } from "./locust-run.ts";
 
 export const createEngine: EngineFactory = (options) => {
-  const { python, gather } = options;
+  const { gather } = options;
+  const python = options.programs?.["python"];
   if (python === undefined) throw new Error("it has no Python");
   const statisticsOf = async (run: string): Promise<{ entries: readonly unknown[]; agents: number }> => {
     const { locust, agents } = (await gather!(run)) as Summary;

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../../common/printable.ts";
-import type { PythonSettings } from "../../../engine/base/find-python.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
+import type { ProgramSettings } from "../../../engine/base/program.ts";
 import { type RunInputs, agentVariables } from "../../../engine/base/resources.ts";
 import type { ChildOptions } from "../../../engine/child/child-run.ts";
 import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
@@ -22,7 +22,7 @@ const MAX_GATHERS_PER_SECOND = 10;
 
 export interface LocustRunOptions extends ChildOptions {
   readonly workers: number;
-  readonly python: PythonSettings;
+  readonly python: ProgramSettings;
   /** Gathers the entries of the swarm's `LocustResults`, and counts the agents that took part. */
   statisticsOf?(run: string): Promise<{ readonly entries: readonly unknown[]; readonly agents: number }>;
 }

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join, relative, resolve } from "node:path";
-import type { PythonSettings, Variables } from "../../../engine/base/find-python.ts";
+import type { ProgramSettings, Variables } from "../../../engine/base/program.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
 import { copyOf } from "../../../engine/child/process.ts";
 import type { Plan } from "../../../plan/types.ts";
@@ -21,7 +21,7 @@ export interface Workspace {
   remove(): void;
 }
 
-export function createWorkspace(plan: Plan, files: RunInputs["files"], python: PythonSettings): Workspace {
+export function createWorkspace(plan: Plan, files: RunInputs["files"], python: ProgramSettings): Workspace {
   const locust = settingsOf(plan);
   const own = python.isLocal ? rootOfOriginals(plan) : null;
   const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };

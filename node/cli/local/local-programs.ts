@@ -1,0 +1,13 @@
+// Chooses the programs of the agents that a command starts on this machine.
+
+import type { Io } from "../../common/io.ts";
+import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
+import type { Plan } from "../../plan/types.ts";
+import { type NamedPrograms, programsIn } from "../../tools/flags.ts";
+
+/** All are null but the one that the plan needs. @throws LoadswarmError CONFIG_INVALID if that is missing */
+export function localPrograms(plan: Plan | null, named: NamedPrograms, io: Io): Required<NamedPrograms> {
+  if (plan?.program === undefined) return programsIn({});
+  const name = plan.program as keyof NamedPrograms;
+  return programsIn({ [name]: ENGINE_TOOLS.of(plan).findProgram!(named[name] ?? null, io.env) });
+}

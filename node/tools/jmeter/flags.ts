@@ -1,0 +1,31 @@
+// Defines the options that commands accept for JMeter plans.
+
+import { flag, option, toggle } from "../../loader/options/spec.ts";
+
+export const PROGRAM = {
+  option: option(
+    "jmeter",
+    "string",
+    "HOME",
+    "folder of the JMeter that runs .jmx files (default: JMETER_HOME, or that of jmeter on the PATH)",
+  ),
+  agentHelp: "with --allow-scripts, run .jmx files with the JMeter in this folder",
+  imageFlag: {
+    ...toggle("jmeter", "run JMeter plans too, with an image of the Dockerfile's target jmeter"),
+    default: null,
+  },
+  pathInImage: "/opt/jmeter",
+  tests: "JMeter plans",
+} as const;
+
+export const THRESHOLD = flag(
+  "threshold",
+  "repeated",
+  "METRIC=LIMIT",
+  "fail a JMeter plan by a threshold, such as 'http_req_duration=p(95)<500'; may be repeated",
+);
+
+export const PER_PROCESS_LOCKS = toggle(
+  "per-process-locks",
+  "accept that the locks, barriers and queues of a JMeter plan hold only within each agent",
+);
