@@ -7,7 +7,7 @@ export interface Traits {
   /** That code is JavaScript, which runs in the load threads of a sandbox. */
   readonly runsInSandbox?: true;
   /** Only agents that were given this program, by the flag of that name, run the test. */
-  readonly program?: "python";
+  readonly program?: string;
   /** The code can ask for the number of its iteration, which is unique in the swarm. */
   readonly numbersIterations?: true;
   /** The results have k6's built-in metrics, and fixed iterations that never started count as dropped. */

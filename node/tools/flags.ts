@@ -31,5 +31,3 @@ export function programsIn(values: NamedPrograms): Required<NamedPrograms> {
   const entries = PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
   return Object.fromEntries(entries) as Required<NamedPrograms>;
 }
-
-export { INCLUDE, MASTER_KIND } from "./locust/flags.ts";

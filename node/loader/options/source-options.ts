@@ -1,6 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
-import { ARTILLERY_OPTIONS, INCLUDE, K6_OPTIONS, MASTER_KIND, SCRIPT_OPTIONS } from "../../tools/flags.ts";
+import { ARTILLERY_OPTIONS, K6_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
 export const LOAD = [
@@ -77,13 +77,6 @@ export const MAX_FILES_SIZE = option(
   "limit of the files of one run, such as 1GiB (default: 256MiB)",
 );
 
-export const PYTHON = option(
-  "python",
-  "string",
-  "PATH",
-  "Python for locustfiles (default: the active virtual environment, that of locust, or python3)",
-);
-
 export const ZONES = flag(
   "zones",
   "string",
@@ -114,9 +107,7 @@ export const INPUTS = [
     { min: 1 },
   ),
   MAX_FILES_SIZE,
-  PYTHON,
-  INCLUDE,
-  MASTER_KIND,
+  ...PROGRAM_INPUTS,
   ...ARTILLERY_OPTIONS,
 ] as const;
 

@@ -11,7 +11,7 @@ import { findPython } from "../../../engine/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import { ENV, PYTHON, TRACE } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
-import { INCLUDE, MASTER_KIND } from "../flags.ts";
+import { INCLUDE, MASTER_KIND, PROGRAM } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
 import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
 import { LocustMain, type Started } from "./locust-main.ts";
