@@ -9,7 +9,7 @@ import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
-import { ENV, PYTHON, TRACE } from "../../../loader/options/source-options.ts";
+import { ENV, TRACE } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
 import { INCLUDE, MASTER_KIND, PROGRAM } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
@@ -22,7 +22,7 @@ import { checkOutputs, loadedOf } from "./test-plan.ts";
 
 /** Locust sends the requests itself, so they cannot be traced. */
 const APPLICABLE = SWARM_FLAGS.filter((spec) => !TRACE.some((other) => other === spec));
-const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PYTHON, INCLUDE, MASTER_KIND, ENV];
+const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, MASTER_KIND, ENV];
 
 export async function command(argv: readonly string[], io: Io): Promise<number> {
   // A worker would wait for its master before Locust has read all options.
