@@ -205,8 +205,9 @@ export async function fetchMembers(caller: (call: Call) => Promise<Record<string
 export async function fetchRuns(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   withStored = false,
+  limit?: number,
 ): Promise<RunEntry[]> {
-  const { runs } = await caller({ method: "GET", path: "/api/v1/runs" });
+  const { runs } = await caller({ method: "GET", path: `/api/v1/runs${limit === undefined ? "" : `?limit=${limit}`}` });
   if (!Array.isArray(runs))
     throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of runs", VERSION_HINT);
   return (runs as RunEntry[]).filter(({ archived }) => withStored || !archived);

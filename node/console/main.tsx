@@ -16,6 +16,7 @@ import { Start } from "./start/start.tsx";
 import { Compare } from "./views/compare.tsx";
 import { isActive, type RunEntry, Runs } from "./views/runs.tsx";
 import { Swarm } from "./views/swarm.tsx";
+import { Trend } from "./views/trend.tsx";
 
 function Console(): VNode {
   const route = useRoute();
@@ -28,7 +29,7 @@ function Console(): VNode {
     if (document.activeElement === document.body && status !== null) main.current!.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);
-  const section = route[0] === "compare" ? "runs" : route[0];
+  const section = route[0] === "compare" || route[0] === "trend" ? "runs" : route[0];
   const tab = (name: string, view: string) => ({ name, link: linkTo(view), isCurrent: section === view });
   return (
     <>
@@ -102,6 +103,7 @@ function View({ route: [view, first, second], status }: { route: readonly string
   if (view === "runs") return first ? <Run run={first} tab={second} status={status} /> : <Runs />;
   if (view === "new") return <Start tab={first} status={status} />;
   if (view === "compare" && first && second) return <Compare runs={[first, second]} />;
+  if (view === "trend" && first) return <Trend plan={first} />;
   return view === "swarm" ? <Swarm /> : <Home status={status} />;
 }
 

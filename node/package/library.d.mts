@@ -37,6 +37,9 @@ export interface FollowOptions extends SourceOptions {
   readonly html?: string;
   readonly junit?: string;
   readonly markdown?: string;
+  /** Each is a file that `--json` wrote, the id of a run in the swarm, or "last". */
+  readonly baseline?: string | readonly string[];
+  readonly maxWorse?: number;
 }
 
 export interface RunOptions extends FollowOptions {

@@ -115,7 +115,7 @@ function argumentOf(source) {
  * The command line rejects an unknown option, with the nearest known one.
  * @param {Options} options
  */
-function flagsOf({ args = [], env = {}, tags = {}, zones, ...named }) {
+function flagsOf({ args = [], env = {}, tags = {}, zones, baseline = [], ...named }) {
   const weights = zones && Object.entries(zones).map((entry) => entry.join("="));
   const flags = Object.entries({ ...named, zones: weights }).flatMap(([name, value]) => {
     const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
@@ -124,5 +124,6 @@ function flagsOf({ args = [], env = {}, tags = {}, zones, ...named }) {
   });
   /** @type {(flag: string, entries: object) => string[]} */
   const pairs = (flag, entries) => Object.entries(entries).map(([name, value]) => `--${flag}=${name}=${value}`);
-  return [...flags, ...pairs("env", env), ...pairs("tag", tags), ...args];
+  const baselines = [baseline].flat().map((each) => `--baseline=${each}`);
+  return [...flags, ...baselines, ...pairs("env", env), ...pairs("tag", tags), ...args];
 }

@@ -24,6 +24,8 @@ export interface Chart {
   readonly events?: readonly ChartEvent[];
   /** If true, the values are integers and the axis gets no fractional ticks. */
   readonly isInteger?: true;
+  /** With these ids, each interval is a run of length 1, and the axis counts runs. */
+  readonly runs?: readonly string[];
 }
 
 export interface ChartEvent {
@@ -33,7 +35,14 @@ export interface ChartEvent {
   readonly text: string;
 }
 
-const EVENT_NAMES = { joined: "agent joined", left: "agent left", lost: "agent lost", scaled: "load changed" };
+const EVENT_NAMES = {
+  joined: "agent joined",
+  left: "agent left",
+  lost: "agent lost",
+  scaled: "load changed",
+  worse: "worse from here on",
+  better: "better from here on",
+};
 
 const WIDTH = 960;
 const HEIGHT = 200;
@@ -47,7 +56,7 @@ const MAX_TIME_TICKS = 10;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
 
 /** Draws the chart. Hovering over an interval shows its values in a tooltip. */
-export function lineChart({ title, atS, lines, format, marks, events = [], isInteger }: Chart): Markup {
+export function lineChart({ title, atS, lines, format, marks, events = [], isInteger, runs }: Chart): Markup {
   const widthS = intervalS(atS);
   const endS = atS.at(-1)! + widthS;
   const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
@@ -60,9 +69,11 @@ export function lineChart({ title, atS, lines, format, marks, events = [], isInt
     const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${format(value)}</text>`;
     return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}"/>${text}`;
   });
-  const times = multiples(timeStep, endS).map(
-    (time) => html`<text class="time" x="${x(time)}" y="${HEIGHT - 6}">${formatDuration(time * 1000)}</text>`,
-  );
+  const ticks = multiples(timeStep, endS).flatMap((at): [number, string][] => {
+    if (runs === undefined) return [[at, formatDuration(at * 1000)]];
+    return at < endS ? [[at + 0.5, `run ${at + 1}`]] : [];
+  });
+  const times = ticks.map(([at, text]) => html`<text class="time" x="${x(at)}" y="${HEIGHT - 6}">${text}</text>`);
   const paths = lines.map(
     ({ className, values }) => html`<path class="${className}" d="${pathOf(values, atS, widthS, x, y)}"/>`,
   );
@@ -75,7 +86,7 @@ export function lineChart({ title, atS, lines, format, marks, events = [], isInt
     const mark = marks[i] ?? null;
     const happened = events.filter((event) => event.atS >= from && event.atS < from + widthS).map(({ text }) => text);
     const note = [...(mark === null ? [] : [`generator ${mark}`]), ...happened].map((text) => `, ${text}`).join("");
-    const tooltip = html`<title>${formatDuration(from * 1000)}: ${texts}${note}</title>`;
+    const tooltip = html`<title>${runs?.[i] ?? formatDuration(from * 1000)}: ${texts}${note}</title>`;
     return html`<g class="interval ${mark ?? ""}">${tooltip}${box}</g>`;
   });
   const shown = events.filter((event) => event.atS <= endS);

@@ -1,7 +1,8 @@
 // Compares two runs of a plan and decides whether each difference exceeds the noise within the runs.
 
-import type { SeriesPoint, Summary } from "../core/summary-type.ts";
-import { trendOf } from "./metrics.ts";
+import type { Regression, SeriesPoint, Summary } from "../core/summary-type.ts";
+import { trim } from "./format.ts";
+import { thresholdValue, trendOf } from "./metrics.ts";
 
 export interface Change {
   /** The metric and the statistic are named as in thresholds, such as `http_req_duration{name:search}` and `p(95)`. */
@@ -22,7 +23,7 @@ export interface Change {
  * The noise is never less than this, because the sketch's buckets give each of the two percentiles an error of up to
  * 0.54 %.
  */
-const MIN_NOISE = 0.011;
+export const MIN_NOISE = 0.011;
 
 /**
  * A run is split into this many batches. Unlike neighbouring seconds, the means of batches are nearly independent
@@ -57,6 +58,24 @@ export function compare(before: Summary, after: Summary): Change[] {
   return all.filter(
     ({ metric, before, after }) => !metric.startsWith("http_req_duration") || (before > 0 && after > 0),
   );
+}
+
+/** Names a figure, as in `search p(95)`. */
+export function figureName({ metric, statistic }: Pick<Change, "metric" | "statistic">): string {
+  const [, base, step] = /^(\w+)\{name:(.*)\}$/s.exec(metric) ?? [];
+  return step === undefined
+    ? `${metric} ${statistic}`
+    : `${step} ${base === "http_req_failed" ? "failures" : statistic}`;
+}
+
+/** Describes a change, as in `search p(95) went from 100ms to 125ms (+25%)`. */
+export function changeText(one: Omit<Regression, "noise">): string {
+  const [from, to] = [one.before, one.after].map((value) => thresholdValue(one.metric, one.statistic, value));
+  return `${figureName(one)} went from ${from} to ${to}${one.change === null ? "" : ` (${signed(one.change)})`}`;
+}
+
+export function signed(change: number): string {
+  return `${change < 0 ? "" : "+"}${trim(change * 100)}%`;
 }
 
 /**
@@ -143,11 +162,11 @@ function batches(values: readonly number[]): (readonly number[])[] {
   return Array.from({ length: BATCHES }, (_, i) => values.slice(edge(i), edge(i + 1)));
 }
 
-function mean(values: readonly number[]): number {
+export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-function varianceOf(values: readonly number[]): number {
+export function varianceOf(values: readonly number[]): number {
   const middle = mean(values);
   return values.reduce((sum, value) => sum + (value - middle) ** 2, 0) / (values.length - 1);
 }

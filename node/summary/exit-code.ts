@@ -41,7 +41,13 @@ export function exitCode(summary: Summary): number {
   // A refusal can itself fail a threshold, for which the target must not get the blame.
   if (summary.refusals?.length) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
-  return whyRateNotMet(summary) === null ? EXIT.pass : EXIT.rateNotMet;
+  return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;
+}
+
+/** Returns the exit code of a run that has no fault but what its baseline may show. */
+export function baselineCode({ baseline }: Summary): number {
+  if (baseline?.result === "failed") return EXIT.thresholdsFailed;
+  return baseline?.result === "incomplete" ? EXIT.rateNotMet : EXIT.pass;
 }
 
 /** k6 has exit codes of its own for a script whose phase exceeds its timeout. */

@@ -2,6 +2,7 @@
 // fails exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
 
 import type { Summary } from "../core/summary-type.ts";
+import { changeText } from "./comparison.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, onOneLine, sampleOf, timesText } from "./failures.ts";
 import { adviceFor, explained, hintFor } from "./hints.ts";
@@ -26,6 +27,7 @@ export function junit(summary: Summary): string {
     endCase(summary, warnings),
     rateCase(summary, warnings),
     ...scriptCases(summary, warnings),
+    ...baselineCases(summary),
   ];
   const checks = [...checkCases(summary), ...captureCases(summary)];
   const failures = failureCases(summary);
@@ -70,6 +72,14 @@ function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
   });
   const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };
   return summary.markedFailed === undefined ? phases : [...phases, marked];
+}
+
+function baselineCases({ baseline }: Summary): Case[] {
+  if (baseline === undefined) return [];
+  const { result, worse, notes } = baseline;
+  const text = [...worse.map(changeText), ...notes].join("; ") || "no limit was set";
+  const failure = result === "failed" || result === "incomplete" ? text : null;
+  return [{ name: "the run is no worse than its baseline", failure, skipped: result === "none" ? text : null }];
 }
 
 /** This case passes only if the load was that of the plan. It is skipped if the load differed for an accepted reason. */

@@ -43,7 +43,7 @@ export function markdown(summary: Summary): string {
 }
 
 /** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */
-function code(untrusted: string): string {
+export function code(untrusted: string): string {
   const characters = [...printable(untrusted)];
   const text =
     characters.length > MAX_TEXT_LENGTH ? `${characters.slice(0, MAX_TEXT_LENGTH).join("")}…` : characters.join("");
@@ -61,7 +61,7 @@ function row(cells: readonly string[]): string {
 }
 
 /** The first `textColumns` columns are aligned to the left, and the figures in the others to the right. */
-function table(columns: readonly string[], textColumns: number, rows: readonly (readonly string[])[]): string {
+export function table(columns: readonly string[], textColumns: number, rows: readonly (readonly string[])[]): string {
   return [row(columns), row(columns.map((_, i) => (i < textColumns ? ":--" : "--:"))), ...rows.map(row)].join("\n");
 }
 

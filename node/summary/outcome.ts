@@ -2,7 +2,7 @@
 
 import { EXIT } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
-import { exitCode, hasEnded } from "./exit-code.ts";
+import { exitCode, hasEnded, whyRateNotMet } from "./exit-code.ts";
 import { warningsOf } from "./warnings.ts";
 
 export interface Outcome {
@@ -32,7 +32,8 @@ export function outcomeOf(summary: Summary): Outcome {
   return code === EXIT.pass ? outcomeOfPass(summary) : { text: failureText(code, summary), tone: "bad" };
 }
 
-function failureText(code: number, { abort, teardown }: Summary): string {
+function failureText(code: number, summary: Summary): string {
+  const { abort, teardown, baseline } = summary;
   switch (code) {
     case EXIT.thresholdsFailed:
     case EXIT.markedFailed:
@@ -50,14 +51,15 @@ function failureText(code: number, { abort, teardown }: Summary): string {
     case EXIT.stoppedByPerson:
       return "stopped";
     default:
-      return "rate not met";
+      return baseline?.result === "incomplete" && whyRateNotMet(summary) === null ? "not compared" : "rate not met";
   }
 }
 
 /** A run that exits with 0 is green only if it has thresholds and nothing to warn about. */
 function outcomeOfPass(summary: Summary): Outcome {
-  const text = summary.verdict === "none" ? "finished" : "passed";
+  const isJudged = summary.verdict !== "none" || summary.baseline?.result === "passed";
+  const text = isJudged ? "passed" : "finished";
   const topics = warningsOf(summary).map(({ topic }) => topic);
-  if (topics.length === 0) return { text, tone: summary.verdict === "none" ? "" : "good" };
+  if (topics.length === 0) return { text, tone: isJudged ? "good" : "" };
   return { text: `${text} ${topics.includes("load changed") ? "at a changed load" : "with warnings"}`, tone: "warn" };
 }

@@ -25,7 +25,7 @@ figure{margin:1.6rem 0 0;overflow-x:auto}figure>svg{min-width:40rem}figcaption s
 svg{width:100%;font:11px system-ui,sans-serif;fill:var(--faint)}.value{text-anchor:end}.time{text-anchor:middle}
 path{fill:none;stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}.grid{stroke:var(--line);stroke-width:1}
 .target{stroke:var(--faint);stroke-dasharray:5 4}.started,.p50,.agents{stroke:var(--blue)}.p95{stroke:var(--amber)}.failed,.p99{stroke:var(--red)}
-.event{stroke-width:1.4;stroke-dasharray:2 3}figcaption .event{stroke-width:3;stroke-dasharray:none}.joined{stroke:var(--green)}.left{stroke:var(--faint)}.lost{stroke:var(--red)}.scaled{stroke:var(--ink)}
+.event{stroke-width:1.4;stroke-dasharray:2 3}figcaption .event{stroke-width:3;stroke-dasharray:none}.joined,.better{stroke:var(--green)}.left{stroke:var(--faint)}.lost,.worse{stroke:var(--red)}.scaled{stroke:var(--ink)}
 rect{fill:var(--ink);opacity:0}.strained rect{fill:var(--amber);opacity:.15}.bottleneck rect{fill:var(--red);opacity:.18}
 .interval:hover rect{opacity:.25}
 @media screen and (max-width:66rem){.wide thead{display:none}.wide tr{display:flex;flex-wrap:wrap;gap:0 1.2rem;padding:.4rem 0;border-bottom:1px solid var(--line)}

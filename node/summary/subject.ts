@@ -26,6 +26,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     [targets.length > 1 ? "targets" : "target", firstOf(targets, "target")],
     ["load", firstOf(loads, "scenario")],
     ["time", [time]],
+    ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
   ];
   return all.filter(([, entries]) => entries.length > 0);
 }

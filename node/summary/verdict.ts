@@ -2,9 +2,10 @@
 
 import { EXIT } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
-import type { Outcome, Summary } from "../core/summary-type.ts";
+import type { Baseline, Outcome, Summary } from "../core/summary-type.ts";
 import { listedAgentsText } from "./agents.ts";
 import { clipped, MIN_WORD_COLUMNS, shortened, widthOf } from "./columns.ts";
+import { changeText, figureName } from "./comparison.ts";
 import { exitCode, hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { counted, duration } from "./format.ts";
@@ -48,6 +49,7 @@ const DECIDING: readonly Warning["topic"][] = [
 
 /** The line of a pass has these clauses for its warnings. Any other topic is followed by the text of its warning. */
 const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> = {
+  baseline: ({ baseline }) => baselineClause(baseline!),
   "load changed": () => "the load was changed",
   "too many series": () => "a tag had too many values",
   "timings inflated": () => "the generator inflated the timings",
@@ -155,7 +157,7 @@ function crossedText({ thresholds }: Summary): string {
 
 /** A pass is green only if it rests on thresholds and there is nothing to warn about. */
 function passed(summary: Summary): Verdict {
-  const { thresholds, requests, agents, checks, generator } = summary;
+  const { thresholds, requests, agents, checks, generator, baseline } = summary;
   const held = thresholds.filter(({ ok }) => ok).length;
   const warnings = warningsOf(summary).filter(({ topic }) => topic !== "warn threshold");
   const failedChecks = Object.values(checks).filter(({ fails }) => fails > 0).length;
@@ -173,8 +175,13 @@ function passed(summary: Summary): Verdict {
     ...clauses,
   ]);
   const share = held === thresholds.length ? "" : `${held} of `;
+  const limits = thresholds.length === 0 ? [] : [`${share}${counted(thresholds.length, "threshold")} held`];
+  if (baseline !== undefined) {
+    limits.push(baselineClause(baseline));
+    doubts.delete(baselineClause(baseline));
+  }
   const parts = [
-    thresholds.length === 0 ? "no thresholds were set" : `${share}${counted(thresholds.length, "threshold")} held`,
+    limits.join("; ") || "no thresholds were set",
     ...(doubts.size > 0 || requests.total === 0
       ? doubts
       : [`${counted(requests.total, nounOf(summary))}, none failed`]),
@@ -188,6 +195,28 @@ function passed(summary: Summary): Verdict {
     headline: fitted("PASSED", parts.join("; ")),
     isShortened: false,
   };
+}
+
+function baselineClause({ runs, worse }: Baseline): string {
+  if (runs.length === 0) return "there was no baseline";
+  return `${worse.length === 0 ? "no " : ""}worse than ${counted(runs.length, "baseline")}`;
+}
+
+function baselineReasons({ baseline }: Summary): Reason[] {
+  if (baseline?.result === "incomplete") {
+    const brief = "the run cannot be judged against its baseline";
+    return [{ text: `${brief}: ${baseline.notes[0] ?? "they share no figure"}`, brief }];
+  }
+  if (baseline?.result !== "failed") return [];
+  const { worse, runs } = baseline;
+  return worse.map((one, i) => {
+    const by = one.change === null ? "" : `${Math.round(100 * Math.abs(one.change))}% `;
+    const against = i === 0 ? ` (${runs.length === 1 ? "run" : "runs"} ${runs.join(", ")})` : "";
+    return {
+      text: `worse than the baseline${against}: ${changeText(one)}`,
+      brief: i === 0 ? `${figureName(one)} is ${by}worse than the baseline` : `${worse.length} figures are worse`,
+    };
+  });
 }
 
 function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
@@ -206,7 +235,7 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const isAborted = summary.state === "aborted" && summary.abort === undefined;
   const failed = result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [];
   const isExplained = deciding.length + unsent.length > 0 || (result === "failed" && summary.requests.failed > 0);
-  const ofTarget = [...crossed, ...failed, ...(isExplained ? [] : untested(summary))];
+  const ofTarget = [...crossed, ...baselineReasons(summary), ...failed, ...(isExplained ? [] : untested(summary))];
   return [
     ...deciding,
     ...(summary.state === "stopped" ? [plain(`the run was stopped after ${after}`)] : []),

@@ -4,6 +4,7 @@ import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { OTHER } from "../metrics/series/series.ts";
 import { BY_SCENARIO_ONLY } from "../plan/syntax/thresholds.ts";
+import { changeText as worseText } from "./comparison.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { failedIterationCounts, onOneLine, withoutPrefix } from "./failures.ts";
 import { counted, duration, percent } from "./format.ts";
@@ -21,6 +22,7 @@ const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_c
 
 /** Each function explains one topic, or returns nothing if the topic does not apply. The gravest topics come last. */
 const EXPLAINERS = {
+  baseline: baselineNotes,
   "load changed": loadChanges,
   "too many series": overflow,
   "warn threshold": warnThresholds,
@@ -67,6 +69,15 @@ export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[numb
 function loadChanges({ changes = [] }: Summary): string[] {
   const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
   return all.length === 0 ? [] : [all.join(", ")];
+}
+
+/** A figure that got worse is a reason of the verdict if it fails the run, and only otherwise a warning. */
+function baselineNotes({ baseline }: Summary): string[] {
+  if (baseline === undefined) return [];
+  return [
+    ...baseline.notes,
+    ...(baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText)),
+  ];
 }
 
 function inflatedTimings({ generator: { readDelay }, requests }: Summary): string[] {

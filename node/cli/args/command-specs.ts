@@ -11,6 +11,7 @@ import {
   SOURCE,
   URL_LOAD,
 } from "../../loader/options/source-options.ts";
+import { flag } from "../../loader/options/spec.ts";
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
@@ -20,6 +21,7 @@ import { DOWN, FOR_JOBS, JOB, UP } from "./cluster-options.ts";
 import {
   AGENTS,
   ALLOW_TARGET,
+  BASELINE,
   OPERATOR_KEY,
   CLIENT,
   ENGINE,
@@ -68,6 +70,7 @@ export const COMMAND_SPECS = {
       ...PUSH,
       logLevel("warn"),
       ...OUTPUTS,
+      ...BASELINE,
     ],
   },
   publish: {
@@ -103,6 +106,7 @@ export const COMMAND_SPECS = {
       ...SOURCE,
       DRY_RUN,
       ...OUTPUTS,
+      ...BASELINE,
     ],
   },
   breakpoint: {
@@ -131,10 +135,10 @@ export const COMMAND_SPECS = {
     options: [...CLIENT, ...OUTPUTS],
   },
   compare: {
-    summary: "compare two runs and mark the differences that exceed noise",
+    summary: "compare two runs, or show the trend of more, oldest first",
     positionals: [
       { name: "RUN|FILE", required: true },
-      { name: "RUN|FILE", required: true },
+      { name: "RUN|FILE", required: true, isRepeated: true },
     ],
     options: [
       {
@@ -143,8 +147,10 @@ export const COMMAND_SPECS = {
         default: null,
         min: 0,
         value: "P",
-        help: "exit with 99 if the second run is worse by more than P percent and by more than noise",
+        help: "exit with 99 if the last run is worse by more than P percent and by more than noise",
       },
+      flag("html", "string", "FILE", "write the trend as an HTML page with charts; - means stdout"),
+      flag("markdown", "string", "FILE", "write the trend as Markdown; - means stdout"),
       ...CLIENT,
       JSON_FLAG,
     ],

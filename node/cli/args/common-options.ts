@@ -1,6 +1,6 @@
 // Defines the options that several commands share.
 
-import type { OptionSpec } from "../../loader/options/spec.ts";
+import { flag, type OptionSpec } from "../../loader/options/spec.ts";
 
 /** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
@@ -116,6 +116,22 @@ export const OUTPUTS = [
     help: "text summary: compact (details only for what went wrong), full or disabled",
   },
   { name: "all-steps", type: "boolean", default: false, help: "list every step and failure in the text summary" },
+] as const satisfies readonly OptionSpec[];
+/** These are flags only, because a variable or a config file with `max-worse` is meant for `compare`. */
+export const BASELINE = [
+  flag(
+    "baseline",
+    "repeated",
+    "RUN|FILE",
+    "compare with this run, which may be repeated; last means the last five that passed",
+  ),
+  flag(
+    "max-worse",
+    "number",
+    "P",
+    "exit with 99 if a figure is worse than the baseline by more than P percent and by more than noise",
+    { min: 0 },
+  ),
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
   {

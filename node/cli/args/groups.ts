@@ -3,7 +3,7 @@
 import { INPUTS, LOAD, REQUEST, SCRIPT_OUTPUTS, URL_LOAD } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { SCRIPT_OPTIONS } from "../../tools/flags.ts";
-import { CLIENT, ENGINE, OUTPUTS } from "./common-options.ts";
+import { BASELINE, CLIENT, ENGINE, OUTPUTS } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -16,6 +16,7 @@ export const GROUPS: readonly Group[] = [
   ["Request options for a URL", REQUEST],
   ["Input options", INPUTS],
   ["Output options", OUTPUTS],
+  ["Baseline options", BASELINE],
   ["Client options", CLIENT],
   ["Agent options", ENGINE],
   ["Script options", SCRIPT_OPTIONS],

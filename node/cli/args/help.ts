@@ -78,7 +78,9 @@ function optionLines(specs: readonly OptionSpec[]): string[] {
 
 /** Returns a command's usage line, such as `loadswarm watch [RUN] [OPTIONS]`. */
 export function usageText(name: string, { positionals }: CommandSpec): string {
-  const words = positionals.map((each) => (each.required ? each.name : `[${each.name}]`));
+  const words = positionals.map(
+    (each) => (each.required ? each.name : `[${each.name}]`) + (each.isRepeated ? "…" : ""),
+  );
   return ["loadswarm", name, ...words, "[OPTIONS]"].join(" ");
 }
 

@@ -13,7 +13,12 @@ import { nearest } from "../../plan/syntax/suggest.ts";
 export interface CommandSpec {
   readonly summary: string;
   /** If the first argument is the word `restAfter`, it and everything after it are arguments, whatever they look like. */
-  readonly positionals: readonly { readonly name: string; readonly required: boolean; readonly restAfter?: string }[];
+  readonly positionals: readonly {
+    readonly name: string;
+    readonly required: boolean;
+    readonly restAfter?: string;
+    readonly isRepeated?: true;
+  }[];
   readonly options: readonly OptionSpec[];
   /** The help begins with these command lines, each with what it does. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
@@ -147,7 +152,7 @@ function checkPositionals(command: string, commandSpec: CommandSpec, given: read
     throw new LoadswarmError("USAGE", `${command} needs ${missing.name}`, USAGE_HINT(command));
   }
   const extra = given[commandSpec.positionals.length];
-  if (extra !== undefined) {
+  if (extra !== undefined && !commandSpec.positionals.at(-1)?.isRepeated) {
     throw new LoadswarmError("USAGE", `unexpected argument ${extra} for ${command}`, USAGE_HINT(command));
   }
 }

@@ -1,7 +1,6 @@
 // `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
-import { homedir } from "node:os";
-import { isAbsolute, join, resolve } from "node:path";
+import { resolve } from "node:path";
 import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
@@ -12,6 +11,7 @@ import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 import { startAgent } from "../local/start-agent.ts";
 import { loadSource } from "../source/load-source.ts";
+import { defaultStateDir } from "../state-dir.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 import { warn } from "../warnings.ts";
 
@@ -109,19 +109,16 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
 /** An agent without a history writes only to a directory that the user has named. */
 function storageOf(values: Invocation<"agent">["values"], io: Io): Pick<AgentConfig, "history" | "stateDir"> {
   const maxRuns = values["history-runs"];
-  const chosen = values["state-dir"] || (maxRuns === 0 ? null : defaultStateDir(io));
+  const chosen = values["state-dir"] || (maxRuns === 0 ? null : usualStateDir(io));
   if (chosen === null) return {};
   const directory = resolve(chosen);
   const maxBytes = values["history-size"] ?? DEFAULT_HISTORY_BYTES;
   return { stateDir: directory, history: maxRuns === 0 ? null : { directory, maxRuns, maxBytes } };
 }
 
-/** Follows the XDG Base Directory Specification, which also says to ignore a relative path. */
-function defaultStateDir(io: Io): string | null {
-  const { XDG_STATE_HOME: stateHome = "", HOME: home } = io.env;
-  if (isAbsolute(stateHome)) return join(stateHome, "loadswarm");
+function usualStateDir(io: Io): string | null {
   try {
-    return join(home || homedir(), ".local", "state", "loadswarm");
+    return defaultStateDir(io);
   } catch {
     warn("this agent stores no runs, because its user has no home directory; give --state-dir", io);
     return null;

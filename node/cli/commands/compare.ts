@@ -1,31 +1,78 @@
-// `loadswarm compare` shows the differences between two runs and whether each one exceeds noise.
+// `loadswarm compare` shows the differences between two runs and whether each one exceeds noise, or the trend of more.
 
+import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { printable } from "../../common/printable.ts";
+import type { Io } from "../../common/io.ts";
+import { printable, printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
+import { judge, LAST_RUNS } from "../../summary/baseline.ts";
+import { type Change, changeText, compare, MIN_INTERVALS, signed } from "../../summary/comparison.ts";
+import { baselineCode } from "../../summary/exit-code.ts";
 import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
+import { isSameLoad } from "../../summary/run-figures.ts";
 import { select } from "../../summary/selection.ts";
+import { TREND_COLUMNS, trendFindings, trendMarkdown, trendPage, trendRows } from "../../summary/trend-report.ts";
+import { type RunTrend, runTrend } from "../../summary/trend.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
+import { inputFiles } from "../output/input-files.ts";
+import { writeFiles } from "../output/output-files.ts";
+import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
+import { warn } from "../warnings.ts";
 
 /** The table has this many rows: the five of the whole run, and the steps that changed most. */
 const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const maxWorse = values["max-worse"];
-  const [before, after] = (await Promise.all(
-    positionals.map((name) => summaryOf(name, () => clientOf(values, io))),
-  )) as [Summary, Summary];
-  for (const summary of [before, after]) assertComparable(summary, maxWorse !== null);
+  const files = { json: values.json ? "-" : null, junit: null, html: values.html, markdown: values.markdown };
+  const textStream = checkOutputs(files, [...positionals, ...inputFiles(values)], io);
+  let client: FailoverClient | undefined;
+  const summaries: Summary[] = [];
+  for (const name of positionals) summaries.push(await summaryOf(name, () => (client ??= clientOf(values, io))));
+  const isPair = summaries.length === 2;
+  if (isPair) for (const summary of summaries) assertComparable(summary, maxWorse !== null);
+  const trend = runTrend(summaries);
+  const outputs = [
+    { flag: "--html", file: values.html, render: () => trendPage(summaries, trend) },
+    { flag: "--markdown", file: values.markdown, render: () => trendMarkdown(trend) },
+  ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
+  const own = { ...io, stdout: values.json ? io.stdout : textStream };
+  let code: number = EXIT.pass;
+  const print = (): void => {
+    code = isPair
+      ? printPair(summaries, maxWorse, values.json, own)
+      : printTrend(summaries, trend, maxWorse, values.json, own);
+  };
+  await writeFiles(outputs, print, io);
+  return code;
+}
+
+/** With a limit, the last run is judged as if the runs before it had been its --baseline. Returns the exit code. */
+function printTrend(summaries: Summary[], trend: RunTrend, maxWorse: number | null, isJson: boolean, io: Io): number {
+  const last = summaries.at(-1)!;
+  const baseline = maxWorse === null ? undefined : judge(last, summaries.slice(-1 - LAST_RUNS, -1), maxWorse);
+  const findings = trendFindings(trend).map(({ text }) => `${printable(text)}\n`);
+  if (isJson) io.stdout.write(printableLines(`${JSON.stringify({ ...trend, baseline }, null, 2)}\n`));
+  else io.stdout.write(`${textTable(TREND_COLUMNS, trendRows(trend))}\n${findings.join("")}`);
+  if (baseline === undefined) return EXIT.pass;
+  for (const note of baseline.notes) warn(note, io);
+  for (const one of baseline.worse) io.stderr.write(`worse by more than ${maxWorse}%: ${printable(changeText(one))}\n`);
+  return last.partial ? EXIT.unreachable : baselineCode({ ...last, baseline });
+}
+
+/** Returns the exit code. */
+function printPair(summaries: Summary[], maxWorse: number | null, isJson: boolean, io: Io): number {
+  const [before, after] = summaries as [Summary, Summary];
+  if (!isSameLoad(before, after)) warn("the two runs had different loads", io);
   const changes = compare(before, after);
   const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };
   const data = { before: before.run, after: after.run, changes, warnings };
-  io.stdout.write(values.json ? `${JSON.stringify(data, null, 2)}\n` : text(before, after, changes));
+  io.stdout.write(isJson ? `${JSON.stringify(data, null, 2)}\n` : text(before, after, changes));
   const worse = maxWorse === null ? [] : changes.filter((change) => isWorseBy(change, maxWorse / 100));
   if (worse.length === 0) return EXIT.pass;
   const names = worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ");
@@ -84,8 +131,4 @@ function headOf(name: string, summary: Summary): string {
     ...warningsOf(summary).map((warning) => `        ${warningText(warning)}`),
   ];
   return lines.map((line) => `${printable(line)}\n`).join("");
-}
-
-function signed(change: number): string {
-  return `${change < 0 ? "" : "+"}${trim(change * 100)}%`;
 }

@@ -32,8 +32,7 @@ export async function command(
   const file = maskUrl(source);
   const swarmZones = () => zonesOfSwarm(values, io);
   const plan = await (adaptation.load?.({ swarmZones }) ?? loadSource(source, { ...values, swarmZones }, io));
-  if (values.out.length > 0 && values.detach)
-    throw new LoadswarmError("USAGE", "--out cannot be used with --detach", "Follow the run to write it.");
+  if (values.detach) checkDetached(values);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
   checkKey(key);
@@ -73,7 +72,7 @@ export async function command(
   if (isOwn) await untilReachable(client);
   const swarm = { members: async () => (await fetchMembers((request) => client.call(request))).members };
   const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
-  const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, following, io);
+  const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
   note = noteInProgress;
   const published = await (isOwn ? publishOwnRun : publishPlan)(client, { ...publication, plan: loaded }, io);
   const { run, startsAt, members } = published.response;
@@ -96,6 +95,13 @@ async function zonesOfSwarm(values: Invocation<"publish">["values"], io: Io): Pr
   const client = clientOf(values, io);
   if (values["own-run"]) await untilReachable(client);
   return fetchZones(client);
+}
+
+function checkDetached(values: Invocation<"publish">["values"]): void {
+  if (values.out.length > 0)
+    throw new LoadswarmError("USAGE", "--out cannot be used with --detach", "Follow the run to write it.");
+  if (values.baseline.length > 0 || values["max-worse"] !== null)
+    throw new LoadswarmError("USAGE", "--detach returns before there is a run to compare", "Follow the run instead.");
 }
 
 function checkKey(key: string | null): void {

@@ -7,10 +7,13 @@ import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { shrinkHeapRegularly } from "../../engine/threads/garbage.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
-import { asPartial, exitCode, hasEnded } from "../../summary/exit-code.ts";
+import { asPartial, baselineCode, exitCode, hasEnded } from "../../summary/exit-code.ts";
 import { withOutcome } from "../../summary/verdict.ts";
+import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
 import { type Progress, startProgress, withShortfallNotes } from "../output/progress.ts";
+import { warn } from "../warnings.ts";
+import type { BaselineOptions } from "./baselines.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
 import type { MessageSource } from "./messages.ts";
@@ -58,7 +61,7 @@ export interface Companion {
   end?(summary: Summary | null): Promise<void> | void;
 }
 
-export interface FollowOptions extends OutputOptions {
+export interface FollowOptions extends OutputOptions, BaselineOptions {
   readonly onInterrupt: SignalPolicy["onInterrupt"];
   /** The command reads these files, so no output may overwrite them. */
   readonly inputs?: readonly string[];
@@ -96,7 +99,10 @@ export interface Follower {
  * @throws LoadswarmError USAGE if an output cannot be written, or would overwrite an input or another output
  */
 export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
-  const text = checkOutputs(options, options.inputs ?? [], io);
+  const { inputs = [], baseline = [], "max-worse": maxWorse = null } = options;
+  const text = checkOutputs(options, [...inputs, ...baseline], io);
+  const isCompared = baseline.length > 0 || maxWorse !== null;
+  const baselines = isCompared ? await (await import("./baselines.ts")).baselinesOf(options, io) : null;
   const progress =
     options.progress === undefined
       ? await startProgress(text, io, options["progress-interval"])
@@ -104,6 +110,8 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
   const write = (summary: Summary, code: number, hasText = true, error?: Error): Promise<void> => {
     const judged = withOutcome(withUnsentVariables(summary, io.env), code, options.reasonsOf?.(summary));
     const shown = error === undefined ? judged : failedBy(judged, [error.message], (error as LoadswarmError).exitCode);
+    baselines?.keep?.(shown);
+    if (!hasText || options["summary-mode"] === "disabled") warnOfBaseline(shown, io);
     return writeOutputs(shown, { ...options, hasText, followsProgress: true }, io);
   };
   const finish = async (source: RunSource, onInterrupt = options.onInterrupt): Promise<number> => {
@@ -141,6 +149,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
       if (known !== null && source.isOutOfReach?.()) await write(asPartial(known), EXIT.interrupted);
       return EXIT.interrupted;
     }
+    const compared = baselines === null ? end : { ...end, baseline: await baselines.judge(end) };
     let isReplaced = false;
     let code: number;
     let failure: Error | undefined;
@@ -152,12 +161,18 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     } catch (error) {
       throw (failure = error as Error);
     } finally {
-      code = options.exitCodeOf?.(end, exitCode(end)) ?? exitCode(end);
-      await write(end, code, !isReplaced, failure);
+      // The baseline comes after a tool's own rules, so that it has the same exit codes for every tool.
+      code = (options.exitCodeOf?.(end, exitCode(end)) ?? exitCode(end)) || baselineCode(compared);
+      await write(compared, code, !isReplaced, failure);
     }
     return code;
   };
   return { note: (text) => progress.note(text), finish };
+}
+
+/** Another tool's summary says nothing of a baseline. */
+function warnOfBaseline(summary: Summary, io: Io): void {
+  for (const warning of warningsOf(summary)) if (warning.topic === "baseline") warn(warningText(warning), io);
 }
 
 /** Only this command can tell which of the variables that the test missed were there to be sent. */

@@ -25,7 +25,7 @@ export async function summaryOf(name: string | undefined, connect: () => Failove
  * A name that looks like a path counts as a file, so that a wrong path gets a file error. Run ids never look like
  * paths.
  */
-function isFile(name: string): boolean {
+export function isFile(name: string): boolean {
   return name === "-" || name.includes("/") || name.endsWith(".json") || existsSync(name);
 }
 

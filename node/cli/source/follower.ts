@@ -12,9 +12,10 @@ import { warn } from "../warnings.ts";
 export async function followerOf<L extends LoadedPlan>(
   loaded: L,
   choice: OutChoice,
-  options: FollowOptions,
+  given: FollowOptions,
   io: Io,
 ): Promise<Follower & { loaded: L }> {
+  const options = { ...given, plan: loaded.plan };
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
   if (choice.out.length > 0 && (follow === undefined || !loaded.plan.countsAsK6))
     throw new LoadswarmError("USAGE", "--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");

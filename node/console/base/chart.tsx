@@ -40,6 +40,8 @@ export interface ChartProps {
   readonly marks?: readonly Mark[];
   readonly bands?: readonly Band[];
   readonly isInteger?: boolean;
+  /** If true, `atS` has the numbers of runs instead of seconds. */
+  readonly isOverRuns?: boolean;
   format(value: number): string;
 }
 
@@ -85,7 +87,8 @@ export function Chart(props: ChartProps): VNode {
 }
 
 function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
-  const { lines, format, isInteger } = props();
+  const { lines, format, isInteger, isOverRuns } = props();
+  const place = isOverRuns ? (at: number): string => `run ${at}` : clock;
   const grid = { stroke: colourOf("line"), width: 1 };
   const axis = { stroke: colourOf("faint"), grid, ticks: { show: false }, gap: 8, font: "12px system-ui, sans-serif" };
   const wholeSteps = [1, 2, 5].flatMap((step) => Array.from({ length: 10 }, (_, power) => step * 10 ** power));
@@ -107,7 +110,7 @@ function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.08 : 1] },
     },
     axes: [
-      { ...axis, size: 28, space: 64, incrs: TIME_STEPS_S, values: (_plot, ticks) => ticks.map(clock) },
+      { ...axis, size: 28, space: 64, incrs: TIME_STEPS_S, values: (_plot, ticks) => ticks.map(place) },
       {
         ...axis,
         size: 62,
@@ -116,13 +119,13 @@ function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
       },
     ],
     series: [
-      { label: "at", value: valueIn(clock) },
+      { label: "at", value: valueIn(place) },
       ...lines.map(({ name, colour, isDashed, isFilled }) => ({
         label: name,
         stroke: colourOf(colour),
         width: 2,
         value: valueIn(format),
-        points: { show: (plot: uPlot) => plot.data[0].length < 3 },
+        points: { show: (plot: uPlot) => isOverRuns === true || plot.data[0].length < 3 },
         ...(isDashed ? { dash: [6, 5] } : {}),
         ...(isFilled ? { fill: `${colourOf(colour)}1c` } : {}),
       })),

@@ -56,6 +56,22 @@ const COLUMNS: Column<RunEntry>[] = [
   figures("p95", ({ p95 }) => p95 || null, duration),
 ];
 
+function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {
+  const ended = runs.filter((entry) => !isActive(entry));
+  const plans = [...Map.groupBy(ended, ({ plan }) => plan)].filter(([, all]) => all.length > 1);
+  if (plans.length === 0) return null;
+  return (
+    <nav class="controls" aria-label="Trends">
+      <span class="faint">Trend of</span>
+      {plans.map(([plan]) => (
+        <a key={plan} href={linkTo("trend", plan)}>
+          {plan}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 export function Runs(): VNode {
   const [limit, setLimit] = useState(FIRST_RUNS);
   const { value, error } = usePoll<{ runs: RunEntry[] }>(`runs?limit=${limit}`, 3000);
@@ -102,6 +118,7 @@ export function Runs(): VNode {
           There are no runs yet. <a href={linkTo("new")}>Start one</a>.
         </Empty>
       )}
+      <TrendLinks runs={runs} />
       <Table
         title="Newest first"
         rows={runs}

@@ -1,0 +1,79 @@
+// Implements `npm run bench -- gate`, which counts the false alarms and the detections of `--baseline` against a real
+// server with five endpoints. One agent sends all runs, because starting one costs more than a run.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { loadavg, tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Summary } from "../node/core/summary-type.ts";
+import { installedCommand } from "./installed.ts";
+
+const LATENCIES_MS: Readonly<Record<string, number>> = { home: 150, search: 200, item: 250, cart: 300, pay: 350 };
+const [BASELINES, UNCHANGED, SLOWER] = [5, 30, 10];
+/** This many runs are sent at a time. More would finish sooner, and disturb each other more. */
+const AT_ONCE = 5;
+/** Each response takes up to this fraction longer, and each run has a factor of its own of up to the second. */
+const [REQUEST_NOISE, RUN_NOISE] = [0.1, 0.02];
+
+async function portOf(server: Server): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+async function inGroups<T>(count: number, make: (i: number) => Promise<T>): Promise<T[]> {
+  const all: T[] = [];
+  while (all.length < count)
+    all.push(...(await Promise.all(Array.from({ length: AT_ONCE }, (_, i) => make(all.length + i)))));
+  return all;
+}
+
+export async function run(): Promise<boolean> {
+  await using target = createServer((request, response) => {
+    const [, name, factor] = request.url!.split("/");
+    setTimeout(() => response.end(), LATENCIES_MS[name!]! * Number(factor) * (1 + REQUEST_NOISE * Math.random()));
+  });
+  const probe = createServer();
+  const [base, api] = [`http://127.0.0.1:${await portOf(target)}`, `127.0.0.1:${await portOf(probe)}`];
+  await probe[Symbol.asyncDispose]();
+  using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
+  const [program, ...args] = installedCommand();
+  const start = (...more: string[]) => spawn(program, [...args, ...more], { cwd: folder.path, stdio: "ignore" });
+  using agent = start("agent", "--api", api, "--listen", "127.0.0.1:0", "--workers", "1", "--state-dir", "state");
+  while (!(await fetch(`http://${api}/readyz`).catch(() => null))?.ok) {
+    if (agent.exitCode !== null) throw new Error(`the agent ended with ${agent.exitCode}`);
+    await sleep(200);
+  }
+  const names = Object.keys(LATENCIES_MS);
+  const publish = async (id: string, slow: string | null, flags: string[]): Promise<Summary> => {
+    const factor = 1 + RUN_NOISE * Math.random();
+    const flow = names.map((name) => ({ name, get: `${base}/${name}/${factor * (name === slow ? 1.25 : 1)}` }));
+    const scenarios = { main: { executor: "constant-arrival-rate", rate: 20, duration: "2s", flow } };
+    writeFileSync(join(folder.path, `${id}.yaml`), JSON.stringify({ name: "gate", scenarios }));
+    await once(start("publish", `${id}.yaml`, "--to", api, "--json", `${id}.json`, ...flags), "exit");
+    return JSON.parse(readFileSync(join(folder.path, `${id}.json`), "utf8"));
+  };
+  // The baselines must have passed, so a group in which the machine stalled is followed by another.
+  const baselines: string[] = [];
+  for (let group = 0; baselines.length < BASELINES; group++) {
+    if (group === 5) throw new Error("the machine is too busy to send the baselines");
+    const all = await inGroups(BASELINES, (i) => publish(`base-${group}-${i}`, null, []));
+    for (const [i, { outcome, generator }] of all.entries())
+      if (outcome!.exitCode === 0 && generator.verdict !== "bottleneck") baselines.push(`base-${group}-${i}.json`);
+  }
+  const flags = [...baselines.slice(-BASELINES).map((file) => `--baseline=${file}`), "--max-worse=10"];
+  const unchanged = await inGroups(UNCHANGED, (i) => publish(`same-${i}`, null, flags));
+  const slower = await inGroups(SLOWER, (i) => publish(`slow-${i}`, names[i % names.length]!, flags));
+  const alarms = unchanged.filter(({ outcome }) => outcome!.exitCode !== 0);
+  const found = slower.filter(
+    ({ outcome }, i) => outcome!.exitCode === 99 && outcome!.reasons[0]!.includes(`: ${names[i % names.length]} `),
+  );
+  for (const { outcome } of [...alarms, ...slower]) console.log(outcome!.exitCode, outcome!.reasons[0] ?? "passed");
+  console.log(`${alarms.length} of ${UNCHANGED} unchanged runs failed`);
+  console.log(`${found.length} of ${SLOWER} runs with a slower endpoint failed and named it`);
+  console.log(`load average ${loadavg()[0]!.toFixed(1)}`);
+  return alarms.length <= 1 && found.length >= SLOWER - 1;
+}

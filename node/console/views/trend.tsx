@@ -1,0 +1,98 @@
+// Shows the trend of a test's runs as `loadswarm compare --html` does.
+
+import type { VNode } from "preact";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Summary } from "../../core/summary-type.ts";
+import { duration, percent } from "../../summary/format.ts";
+import { lastingText, markOf, runTrend, trendCharts, trendNotes, type TrendRun } from "../../summary/trend.ts";
+import { problemsOf, runPath, send } from "../base/api.ts";
+import { linkTo, useTitle } from "../base/browser.ts";
+import { Chart } from "../base/chart.tsx";
+import { Empty, Notice, Problems } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
+import { type Column, figures, Table } from "../base/table.tsx";
+import { dateText, number, sentence } from "../base/words.ts";
+import { isActive, type RunEntry } from "./runs.tsx";
+
+/** The view shows this many runs, the newest ones. Each costs a request for its whole summary. */
+const MAX_RUNS = 50;
+const MAX_NOTICES = 10;
+const COLOURS = { med: "blue", "p(95)": "amber", "p(99)": "red", rate: "blue" } as const;
+
+export function Trend({ plan }: { plan: string }): VNode {
+  const listing = usePoll<{ runs: RunEntry[] }>("runs?limit=1000", 10_000);
+  const entries = listing.value?.runs.filter((one) => one.plan === plan && !isActive(one));
+  const ids = entries?.slice(0, MAX_RUNS).map(({ run }) => run);
+  const [summaries, setSummaries] = useState<Summary[] | null>(null);
+  const [failure, setFailure] = useState<unknown>(null);
+  const known = useRef(new Map<string, Summary>());
+  useTitle(`Trend of ${plan}`);
+  useEffect(() => {
+    let isWanted = ids !== undefined;
+    const load = async (): Promise<void> => {
+      // One request at a time spares the agent, which may have to gather each summary. The listed id makes the link.
+      for (const run of ids ?? [])
+        if (isWanted && !known.current.has(run))
+          known.current.set(run, { ...(await send<Summary>("GET", runPath(run))), run });
+      if (isWanted) setSummaries(ids!.map((run) => known.current.get(run)!).reverse());
+    };
+    setFailure(null);
+    load().catch(setFailure);
+    return () => void (isWanted = false);
+  }, [ids?.join()]);
+  const error = failure ?? listing.error;
+  if (error !== null) return <Problems problems={problemsOf(error)} />;
+  if (summaries === null) return <Empty>Loading…</Empty>;
+  return summaries.length === 0 ? <Empty>No run of this test has ended.</Empty> : <Loaded summaries={summaries} />;
+}
+
+function Loaded({ summaries }: { summaries: readonly Summary[] }): VNode {
+  const trend = useMemo(() => runTrend(summaries), [summaries]);
+  const charts = useMemo(() => trendCharts(summaries, trend), [trend]);
+  const columns: Column<TrendRun>[] = [
+    { title: "Number", value: (row) => row.number },
+    { title: "Run", kind: "wide", value: ({ run }) => run, cell: ({ run }) => <a href={linkTo("runs", run)}>{run}</a> },
+    { title: "Trend", kind: "text", value: (row) => markOf(row, trend) },
+    { title: "Verdict", kind: "text", value: ({ outcome }) => outcome },
+    { title: "Started", value: (row) => row.startedAt, cell: ({ startedAt }) => startedAt && dateText(startedAt) },
+    figures("Rate", ({ rate }) => rate, number),
+    figures("Failures", ({ failed }) => failed, percent),
+    figures("Median", ({ med }) => med, duration),
+    figures("p95", ({ p95 }) => p95, duration),
+  ];
+  return (
+    <>
+      <div class="heading">
+        <h1>Trend of {trend.plans[0]}</h1>
+      </div>
+      {trend.changes.slice(-MAX_NOTICES).map((change, i) => (
+        <Notice key={i} tone={change.isWorse ? "bad" : ""}>
+          {sentence(lastingText(change))}
+        </Notice>
+      ))}
+      {trend.changes.length > MAX_NOTICES && <Notice>The table marks the earlier changes.</Notice>}
+      {trendNotes(trend).map((note) => (
+        <Notice key={note}>{sentence(note)}</Notice>
+      ))}
+      <div class="charts">
+        {charts.map(({ title, format, lines, changes }) => (
+          <Chart
+            key={title}
+            title={title}
+            format={format}
+            isOverRuns
+            atS={trend.runs.map((row) => row.number)}
+            lines={lines.map((line) => ({ ...line, colour: COLOURS[line.name] }))}
+            marks={changes.map((one) => ({
+              atS: one.number,
+              label: one.isWorse ? "worse" : "better",
+              text: lastingText(one),
+              colour: one.isWorse ? "red" : "green",
+            }))}
+          />
+        ))}
+      </div>
+      <Table title="Newest first" rows={trend.runs.toReversed()} keyOf={({ run }) => run} columns={columns} />
+    </>
+  );
+}

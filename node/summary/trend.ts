@@ -1,0 +1,158 @@
+// Finds the runs of a test at which a figure changed for good. Each run is tried as the first of a new level with a
+// two-sample t-test, and the search is repeated on both sides of the clearest change (binary segmentation).
+
+import type { Summary } from "../core/summary-type.ts";
+import { changeText, mean, varianceOf } from "./comparison.ts";
+import { duration, percent, trim } from "./format.ts";
+import { trendOf } from "./metrics.ts";
+import { outcomeOf } from "./outcome.ts";
+import { FALSE_ALARMS, type Figure, figuresByKey, studentQuantile, whySpoiled, whyUnlike } from "./run-figures.ts";
+
+export interface TrendRun {
+  /** The oldest run has the number 1. */
+  readonly number: number;
+  readonly run: string;
+  readonly startedAt: string | null;
+  readonly outcome: string;
+  readonly rate: number;
+  readonly failed: number;
+  readonly med: number | null;
+  readonly p95: number | null;
+  readonly p99: number | null;
+  /** Says why the search for changes left the run out, or is null. */
+  readonly leftOut: string | null;
+}
+
+export interface LastingChange {
+  /** This is the number of the first run with the new level. */
+  readonly number: number;
+  readonly run: string;
+  readonly metric: string;
+  readonly statistic: string;
+  readonly before: number;
+  readonly after: number;
+  readonly change: number | null;
+  readonly isWorse: boolean;
+}
+
+export interface RunTrend {
+  readonly plans: readonly string[];
+  readonly runs: readonly TrendRun[];
+  readonly changes: readonly LastingChange[];
+}
+
+/** A change needs this many runs before it, and must have lasted for this many. */
+const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
+/** The test takes this many runs on each side. The few see past an outlier nearby, and the many see a smaller change. */
+const WIDTHS = [4, 12];
+/** A smaller change is not worth a mark, however certain it is. */
+const MIN_CHANGE = 0.05;
+
+/** `summaries` begins with the oldest run. */
+export function runTrend(summaries: readonly Summary[]): RunTrend {
+  const reference = summaries.findLast((one) => whySpoiled(one) === null) ?? summaries.at(-1)!;
+  const runs = summaries.map((summary, i): TrendRun => {
+    const { run, startedAt, requests } = summary;
+    const times = trendOf(summary, "http_req_duration");
+    return {
+      number: i + 1,
+      run,
+      startedAt,
+      outcome: outcomeOf(summary).text,
+      rate: requests.rate,
+      failed: requests.failed / (requests.total || 1),
+      med: times?.med || null,
+      p95: times?.["p(95)"] || null,
+      p99: times?.["p(99)"] || null,
+      leftOut: whyUnlike(summary, reference),
+    };
+  });
+  const points = runs.flatMap(({ number, run, leftOut }, i) =>
+    leftOut === null ? [...figuresByKey(summaries[i]!)].map(([key, figure]) => ({ ...figure, key, number, run })) : [],
+  );
+  const series = [...Map.groupBy(points, ({ key }) => key).values()].filter((all) => all.some(({ value }) => value));
+  const tests = series.reduce((sum, { length }) => sum + Math.max(0, length - MIN_RUNS_BEFORE - MIN_RUNS_AFTER + 1), 0);
+  const tail = FALSE_ALARMS / (2 * WIDTHS.length * Math.max(1, tests));
+  const limits = Array.from({ length: 2 * Math.max(...WIDTHS) }, (_, i) => studentQuantile(tail, i + 1));
+  const changes = series.flatMap((all) => changesIn(all, limits)).sort((a, b) => a.number - b.number);
+  return { plans: [...new Set(summaries.map(({ plan }) => plan))], runs, changes };
+}
+
+type Point = Figure & Pick<TrendRun, "number" | "run">;
+
+/** `limits` has the critical value of t for each number of degrees of freedom, from 1 on. */
+function changesIn(points: readonly Point[], limits: readonly number[]): LastingChange[] {
+  let best: { at: number; score: number; change: LastingChange } | null = null;
+  for (let at = MIN_RUNS_BEFORE; at <= points.length - MIN_RUNS_AFTER; at++)
+    for (const width of WIDTHS) {
+      const sides = [points.slice(Math.max(0, at - width), at), points.slice(at, at + width)];
+      const [old, now] = sides.map((side) => side.map(({ level }) => level)) as [number[], number[]];
+      const degrees = old.length + now.length - 2;
+      const pooled = ((old.length - 1) * varianceOf(old) + (now.length - 1) * varianceOf(now)) / degrees;
+      const variance = Math.max(pooled, mean(sides.flat().map(({ error }) => error)) ** 2, Number.EPSILON);
+      const shift = mean(now) - mean(old);
+      const score = Math.abs(shift) / Math.sqrt(variance * (1 / old.length + 1 / now.length)) / limits[degrees - 1]!;
+      const [before, after] = sides.map((side) => mean(side.map(({ value }) => value))) as [number, number];
+      if (score <= (best?.score ?? 1) || Math.abs(after - before) < MIN_CHANGE * before) continue;
+      const { number, run, metric, statistic } = points[at]!;
+      const change = before === 0 ? null : after / before - 1;
+      best = { at, score, change: { number, run, metric, statistic, before, after, change, isWorse: shift > 0 } };
+    }
+  if (best === null) return [];
+  return [...changesIn(points.slice(0, best.at), limits), best.change, ...changesIn(points.slice(best.at), limits)];
+}
+
+export function lastingText(change: LastingChange): string {
+  return `${change.isWorse ? "worse" : "better"} from run ${change.number} (${change.run}) on: ${changeText(change)}`;
+}
+
+/** Returns what a reader must know besides the changes. */
+export function trendNotes({ plans, runs, changes }: RunTrend): string[] {
+  const needed = MIN_RUNS_BEFORE + MIN_RUNS_AFTER;
+  const isShort = runs.filter(({ leftOut }) => leftOut === null).length < needed;
+  return [
+    ...(isShort ? [`it takes ${needed} comparable runs to find a lasting change`] : []),
+    ...(!isShort && changes.length === 0 ? ["no lasting change exceeds the noise"] : []),
+    ...(plans.length > 1 ? ["these are runs of different tests"] : []),
+  ];
+}
+
+/** Returns the mark of a run in a table, which is empty for most. */
+export function markOf({ number, leftOut }: TrendRun, { changes }: RunTrend): string {
+  if (leftOut !== null) return `left out: ${leftOut}`;
+  const own = changes.filter((change) => change.number === number);
+  return own.length === 0 ? "" : `${own.some(({ isWorse }) => isWorse) ? "worse" : "better"} from here on`;
+}
+
+export interface TrendChart {
+  readonly title: string;
+  readonly format: (value: number) => string;
+  readonly lines: readonly { readonly name: "med" | "p(95)" | "p(99)" | "rate"; readonly values: (number | null)[] }[];
+  readonly changes: readonly LastingChange[];
+}
+
+/** A page has a chart for this many steps, first for those that changed. */
+const MAX_STEP_CHARTS = 10;
+
+/** Returns the charts of the HTML page and the console. A run that was left out is a gap in them. */
+export function trendCharts(summaries: readonly Summary[], { runs, changes }: RunTrend): TrendChart[] {
+  const figures = summaries.map((summary, i) => (runs[i]!.leftOut === null ? figuresByKey(summary) : null));
+  const chart = (title: string, metric: string, format: TrendChart["format"]): TrendChart => ({
+    title,
+    format,
+    lines: (["med", "p(95)", "p(99)", "rate"] as const)
+      .map((name) => ({ name, values: figures.map((all) => all?.get(`${metric} ${name}`)?.value ?? null) }))
+      .filter(({ values }) => values.some((value) => value !== null)),
+    changes: changes.filter((change) => change.metric === metric),
+  });
+  const names = new Set(summaries.flatMap(({ steps }) => Object.keys(steps)));
+  const steps = [...(names.size > 1 ? names : [])]
+    .map((name) => chart(`Duration of ${name}`, `http_req_duration{name:${name}}`, duration))
+    .sort((a, b) => b.changes.length - a.changes.length);
+  return [
+    chart("Request duration", "http_req_duration", duration),
+    chart("Requests per second", "http_reqs", trim),
+    chart("Failed requests", "http_req_failed", percent),
+    ...steps.slice(0, MAX_STEP_CHARTS),
+  ].filter(({ lines }) => lines.length > 0);
+}
