@@ -134,6 +134,9 @@ export interface TrendChart {
 /** A page has a chart for this many steps, first for those that changed. */
 const MAX_STEP_CHARTS = 10;
 
+const changedFirst = (a: TrendChart, b: TrendChart): number =>
+  Math.sign(b.changes.length) - Math.sign(a.changes.length);
+
 /** Returns the charts of the HTML page and the console. A run that was left out is a gap in them. */
 export function trendCharts(summaries: readonly Summary[], { runs, changes }: RunTrend): TrendChart[] {
   const figures = summaries.map((summary, i) => (runs[i]!.leftOut === null ? figuresByKey(summary) : null));
@@ -148,11 +151,13 @@ export function trendCharts(summaries: readonly Summary[], { runs, changes }: Ru
   const names = new Set(summaries.flatMap(({ steps }) => Object.keys(steps)));
   const steps = [...(names.size > 1 ? names : [])]
     .map((name) => chart(`Duration of ${name}`, `http_req_duration{name:${name}}`, duration))
-    .sort((a, b) => b.changes.length - a.changes.length);
+    .sort(changedFirst);
   return [
     chart("Request duration", "http_req_duration", duration),
     chart("Requests per second", "http_reqs", trim),
     chart("Failed requests", "http_req_failed", percent),
     ...steps.slice(0, MAX_STEP_CHARTS),
-  ].filter(({ lines }) => lines.length > 0);
+  ]
+    .filter(({ lines }) => lines.length > 0)
+    .sort(changedFirst);
 }

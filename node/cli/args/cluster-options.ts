@@ -3,7 +3,7 @@
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
-import { KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
+import { BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
 const CONTEXT = { ...KUBE_CONTEXT, help: "context of the kubeconfig (default: the current one)" } as const;
@@ -83,7 +83,7 @@ export const DOWN = {
 } as const;
 
 /** The Job's own `publish` gets these options. */
-export const PUBLISHED_BY_JOB = [MIN_AGENTS, ...SOURCE, ...OUTPUTS] as const;
+export const PUBLISHED_BY_JOB = [MIN_AGENTS, ...SOURCE, ...OUTPUTS, ...BASELINE] as const;
 
 export const JOB = {
   summary: "print a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace",

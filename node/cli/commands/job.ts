@@ -15,6 +15,7 @@ import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
 import { list } from "../cluster/namespace.ts";
 import { API_SERVICE, type KubeObject, USER_IDS, yamlOf } from "../cluster/objects.ts";
 import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
+import { baselineFiles } from "../follow/baselines.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs } from "../output/outputs.ts";
 import { loadSource } from "../source/load-source.ts";
@@ -30,7 +31,7 @@ const MAX_ANNOTATION_BYTES = 256 * 1024;
 const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|VIRTUAL_ENV|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
 /** The swarm's own ConfigMaps have these names. */
 const OF_THE_SWARM = /^loadswarm(-plan)?$/;
-const PATH_OPTIONS = new Set(["FILE", "GLOB"]);
+const PATH_OPTIONS = new Set(["FILE", "GLOB", "RUN|FILE"]);
 
 export async function command({ values: given, positionals, io }: Invocation<"job">): Promise<number> {
   const namespace = namespaceOf(given.to);
@@ -45,7 +46,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
       : Object.fromEntries(Object.entries(io.env).filter(([name]) => OF_THIS_MACHINE.test(name)));
   const options = { ...values, env: [...(variables ?? []), ...values.env] };
   const loaded = await loadSource(source, options, { ...io, env });
-  const files = filesOf(source, loaded);
+  const files = filesOf(source, { ...loaded, files: [...loaded.files, ...(await baselineFiles(values))] });
   await checkCopy(source, options, env, files);
   const objects = jobObjects({
     name: values.name ?? nameOf(loaded.plan.name),

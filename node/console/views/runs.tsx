@@ -61,7 +61,7 @@ function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {
   const plans = [...Map.groupBy(ended, ({ plan }) => plan)].filter(([, all]) => all.length > 1);
   if (plans.length === 0) return null;
   return (
-    <nav class="controls" aria-label="Trends">
+    <nav class="toolbar" aria-label="Trends">
       <span class="faint">Trend of</span>
       {plans.map(([plan]) => (
         <a key={plan} href={linkTo("trend", plan)}>

@@ -10,6 +10,7 @@ import { checkSchedule } from "../../../node/cli/cluster/schedule.ts";
 import { FakeCluster, pod } from "../../client/kubernetes/fake-cluster.ts";
 import { objectsOf } from "../../kubernetes/manifest.ts";
 import { refusalsOf } from "../../kubernetes/restricted.ts";
+import { runMaker } from "../../summary/noisy-runs.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
 
 const cluster = new FakeCluster({ secrets: { login: { HOST: "hidden.test" } } });
@@ -63,6 +64,15 @@ it("mounts a script's modules, packages and data where they lie, byte for byte, 
     .map(([name, content]) => [`/test/${name}`, Buffer.from(content)]);
   assert.deepEqual(Object.fromEntries(mounted), Object.fromEntries(expected));
   assert.deepEqual([container.workingDir, container.args[1], refusalsOf(pod)], ["/test/work", "test.js", []]);
+});
+
+it("gives the Job its baselines, and refuses a damaged one", async () => {
+  writeFileSync("before.json", JSON.stringify(runMaker(0)()));
+  const flags = ["--baseline", `${cluster.folder}/work/before.json`, "--baseline", "a-run", "--max-worse", "10"];
+  const { container } = await printed("plan.yaml", ...flags);
+  assert.deepEqual(container.args.slice(2, 5), ["--baseline=before.json", "--baseline=a-run", "--max-worse=10"]);
+  assert.ok(container.volumeMounts.some(({ mountPath }) => mountPath === "/test/before.json"));
+  assert.match((await job(["plan.yaml", "--baseline", "plan.yaml"])).err, /plan\.yaml is not a run summary/);
 });
 
 it("gives the Job's publish the same options, and Kubernetes nothing to expand in them", async () => {
