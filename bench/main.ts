@@ -63,6 +63,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --only ws-connect,cookies,papaparse,…  --rounds 3
   locust      Compare a locustfile with plain Locust in CPU time, time to the first request and memory.
               --only Http,Fast,memory  --rounds 3  --seconds 10
+  gate        Count the false alarms and the detections of --baseline, in 45 short runs against a real server.
   console     Measure the size of the console, the time until its charts appear, and what it costs its agent.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
@@ -70,6 +71,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
 const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Promise<boolean | void> }>>> = {
   ws: () => import("./protocols/ws.ts"),
   grpc: () => import("./protocols/grpc.ts"),
+  gate: () => import("./gate.ts"),
   console: () => import("./console.ts"),
   locust: () => import("./locust/compare.ts"),
   mqtt: () => import("./protocols/mqtt.ts"),

@@ -138,6 +138,24 @@ export interface Outcome {
   reasons: string[];
 }
 
+/** `before` is the mean of the baselines. `change` and `noise` are fractions of it, or null if it has none. */
+export interface Regression {
+  metric: string;
+  statistic: string;
+  before: number;
+  after: number;
+  change: number | null;
+  noise: number | null;
+}
+
+export interface Baseline {
+  /** The result is "none" without `--max-worse`, and for a first run. */
+  result: "passed" | "failed" | "incomplete" | "none";
+  runs: string[];
+  worse: Regression[];
+  notes: string[];
+}
+
 /** The results of a locustfile in the form of Locust's statistics. `method` is the type of a request. */
 export interface LocustResults {
   entries: {
@@ -187,6 +205,8 @@ export interface Summary {
   /** The verdict judges the thresholds alone, and the outcome the whole run. That is present once the run has ended. */
   verdict: "pass" | "fail" | "none";
   outcome?: Outcome;
+  /** Only a command with `--baseline` sets this. */
+  baseline?: Baseline;
   startedAt: string | null;
   endedAt: string | null;
   durationSeconds: number;

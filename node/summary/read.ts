@@ -85,6 +85,21 @@ const point = v.object({
   targetMemory: v.exactOptional(amount),
 });
 
+const regression = v.object({
+  metric: v.string(),
+  statistic: v.string(),
+  before: v.number(),
+  after: v.number(),
+  change: v.nullable(v.number()),
+  noise: v.nullable(v.number()),
+});
+const baseline = v.object({
+  result: v.picklist(["passed", "failed", "incomplete", "none"]),
+  runs: v.array(v.string()),
+  worse: v.array(regression),
+  notes: v.array(v.string()),
+});
+
 const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
@@ -100,6 +115,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       reasons: v.array(v.string()),
     }),
   ),
+  baseline: v.exactOptional(baseline),
   startedAt: v.nullable(v.string()),
   endedAt: v.nullable(v.string()),
   durationSeconds: v.number(),

@@ -8,17 +8,15 @@ import { fileReason } from "../../common/file-errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { readBounded } from "../../loader/files/bounded-file.ts";
 import { readSummary } from "../../summary/read.ts";
-import { latestRun } from "./swarm-source.ts";
 
 /**
- * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents. Without a
- * name, the latest run is fetched.
+ * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents.
  * @throws LoadswarmError SUMMARY_INVALID, RUN_UNKNOWN, UNREACHABLE
  */
-export async function summaryOf(name: string | undefined, connect: () => FailoverClient): Promise<Summary> {
-  if (name !== undefined && isFile(name)) return readSummary(textOf(name), name);
+export async function summaryOf(name: string, connect: () => FailoverClient): Promise<Summary> {
+  if (isFile(name)) return readSummary(textOf(name), name);
   const client = connect();
-  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client, true)).run);
+  return fetchSummary((call) => client.call(call), name);
 }
 
 /**

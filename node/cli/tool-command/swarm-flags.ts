@@ -5,7 +5,7 @@ import type { Io } from "../../common/io.ts";
 import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, TRACE, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
-import { AGENTS, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
+import { AGENTS, BASELINE, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
 import { allowTargetHint, resolveOptions } from "../args/options.ts";
 import { PUSH } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
@@ -24,6 +24,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   MAX_FILES_SIZE,
   ...PUSH,
   ...REPORTS,
+  ...BASELINE,
   DRY_RUN,
 ];
 

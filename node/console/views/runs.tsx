@@ -61,14 +61,14 @@ function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {
   const plans = [...Map.groupBy(ended, ({ plan }) => plan)].filter(([, all]) => all.length > 1);
   if (plans.length === 0) return null;
   return (
-    <nav class="toolbar" aria-label="Trends">
+    <p class="controls">
       <span class="faint">Trend of</span>
       {plans.map(([plan]) => (
         <a key={plan} href={linkTo("trend", plan)}>
           {plan}
         </a>
       ))}
-    </nav>
+    </p>
   );
 }
 
