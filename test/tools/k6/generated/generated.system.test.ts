@@ -60,7 +60,7 @@ async function receivedFrom(...args: string[]) {
 
 describe(
   "a generated script sends what it sends under k6",
-  { concurrency: 4, skip: !process.env.CI && k6Missing },
+  { concurrency: 2, skip: !process.env.CI && k6Missing },
   () => {
     for (const seed of SEEDS) {
       it(`seed ${seed}`, async (t) => {
