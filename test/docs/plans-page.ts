@@ -222,7 +222,7 @@ export function render(): string {
   const executors = shapesOf(scenarios!.additionalProperties!);
   const dataTable = tablesWithoutRepeats();
   return fillSections(FILE, {
-    plan: keyTable(rowsWith(ROOT, "start", "observe", "proxies")),
+    plan: keyTable(rowsWith(ROOT, "start", "observe", "trace", "proxies")),
     ...scenarioSections(executors),
     ...stepSections(executors[0]!.properties!["flow"]!.items!),
     variables: table(
