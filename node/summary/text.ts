@@ -72,10 +72,10 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns the table of zones alone, to follow another tool's summary. It is empty for a run in one zone. */
-export function zonesText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
+/** Returns the zones and the slowest requests, to follow another tool's summary. It is empty if the run has neither. */
+export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  return textOf([zoneLines(untrusted, style)], style);
+  return textOf([zoneLines(untrusted, style), slowestLines(untrusted, style)], style);
 }
 
 function textOf(sections: readonly string[][], style: Style): string {

@@ -88,7 +88,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
   const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
   let summary = ofRun;
-  const { reasonsText, summaryText, zonesText } = await import("../../summary/text.ts");
+  const { reasonsText, summaryText, supplementText } = await import("../../summary/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map((output) => ({
@@ -112,9 +112,9 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   };
   const printAll = (): void => {
     if (options.hasText === false && mode !== "disabled") {
-      // No other tool's summary has the zones. A program may read that summary from stdout, unless our verdict ends it.
+      // No other tool's summary has zones or traces. A program may read it from stdout, unless our verdict ends it.
       const stream = options.endsWithVerdict ? text : io.stderr;
-      const table = zonesText(summary, { colour: wantsColour(stream, io.env), listsAll });
+      const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll });
       if (table !== "") unguarded(stream).write(`\n${table}`);
     }
     // Without the text summary, nothing else would say why the command exits as it does.

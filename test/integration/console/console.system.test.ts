@@ -309,6 +309,17 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await assertAccessible(page);
   });
 
+  it("links the slowest requests to their traces, and shows their names as text", async () => {
+    const slowest = [{ name: MARKUP, durationMs: 900, atMs: 0, agent: MARKUP, traceId: "ab".repeat(16) }];
+    const json = { ...summaryWithZones("eu"), slowest, traceLink: "https://traces.example.com/{traceId}" };
+    await page.route("**/api/v1/runs/traced*", (route) => route.fulfill({ json }));
+    await page.goto(`${serviceUrl}/#/runs/traced`);
+    await follow(page, "Traces");
+    const link = page.getByRole("row", { name: MARKUP }).getByRole("link");
+    assert.equal(await link.getAttribute("href"), `https://traces.example.com/${"ab".repeat(16)}`);
+    await assertAccessible(page);
+  });
+
   it("has a strict content security policy, which it never broke, and is closed without a token", async () => {
     assert.deepEqual(complaints, []);
     const policy = (await page.reload())!.headers()["content-security-policy"]!;
