@@ -3,6 +3,9 @@
 /** No line of the full text summary is wider than this. */
 export const MAX_COLUMNS = 100;
 
+/** A line that ends with this mark is left whole. A printable text never has the character. */
+export const UNWRAPPED = "\0";
+
 /** A name within a sentence is clipped to no less than this, or it could not be recognised. */
 export const MIN_WORD_COLUMNS = 25;
 
@@ -64,6 +67,7 @@ function leading(units: readonly string[], columns: number): string[] {
  * more than the first, so that no text from a target can pass for a line of our own.
  */
 export function wrapped(line: string, columns = MAX_COLUMNS, indent = line.search(/[^ ]|$/) + 2): string[] {
+  if (line.endsWith(UNWRAPPED)) return [line.slice(0, -1)];
   if (widthOf(line) <= columns) return [line];
   const margin = " ".repeat(Math.min(indent, columns / 2));
   const lines: string[] = [];

@@ -3,7 +3,7 @@
 import { printable } from "../common/printable.ts";
 import { traceUrlOf } from "../common/trace-link.ts";
 import type { Failure, Summary } from "../core/summary-type.ts";
-import { MAX_COLUMNS, padded, widthOf, wrapped } from "./columns.ts";
+import { MAX_COLUMNS, padded, UNWRAPPED, widthOf, wrapped } from "./columns.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, sampleOf, timesText } from "./failures.ts";
 import { duration, percent } from "./format.ts";
@@ -149,7 +149,7 @@ export function slowestLines(untrusted: Summary, style: Style): string[] {
 
 /** The link is never wrapped, so that a terminal can open it. */
 function traceText({ traceLink }: Summary, traceId: string, style: Style): string {
-  return style.faint(`trace: ${printable(traceUrlOf(traceLink, traceId) ?? traceId)}`);
+  return style.faint(`trace: ${printable(traceUrlOf(traceLink, traceId) ?? traceId)}`) + UNWRAPPED;
 }
 
 export function captureLines(summary: Summary, style: Style): string[] {

@@ -13,6 +13,8 @@ const skip = process.env["CI"] === undefined && prometheusMissing !== null ? pro
 const TRACEPARENT = /^00-([\da-f]{32})-[\da-f]{16}-0([01])$/;
 const OWN_ID = "4bf92f3577b34da6a3ce929d0e0e4736";
 const OWN = `00-${OWN_ID}-00f067aa0ba902b7-01`;
+/** The link is longer than a line of the terminal. */
+const LINK = `https://traces.example.com/${"x".repeat(100)}/`;
 const folder = temporaryFolder();
 after(() => rmSync(folder, { recursive: true }));
 
@@ -46,7 +48,7 @@ it("three agents list the ten slowest sampled requests, and Prometheus has them 
   const plan = write("plan.json", {
     name: "traced",
     target: target.url,
-    trace: { sample: 0.5, link: "https://traces.example.com/trace/{traceId}" },
+    trace: { sample: 0.5, link: `${LINK}{traceId}` },
     scenarios: { a: { ...load, flow: [{ get: "/", name: "<b>home" }] }, b: { ...load, flow: [{ get: "/bad" }] } },
   });
   const page = join(folder, "report.html");
@@ -63,8 +65,8 @@ it("three agents list the ten slowest sampled requests, and Prometheus has them 
     assert.equal(name, "<b>home");
     assert.ok(durationMs >= slowest.find(({ id }) => id === traceId).delayMs - 5);
     assert.ok(Math.abs(atMs - Date.parse(summary.startedAt)) < 10_000);
-    assert.ok(stdout.includes(`trace: https://traces.example.com/trace/${traceId}`), stdout);
-    assert.ok(html.includes(`href="https://traces.example.com/trace/${traceId}"`));
+    assert.ok(stdout.includes(`trace: ${LINK}${traceId}\n`), stdout);
+    assert.ok(html.includes(`href="${LINK}${traceId}"`));
   }
   assert.ok(!html.includes("<b>home"));
   const failed = log.find(({ id }) => id === summary.failures[0].traceId);
