@@ -8,6 +8,7 @@ import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
+import { isSameLoad } from "../../summary/run-figures.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
@@ -64,6 +65,7 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
         <Side name="After" run={runs[1]} summary={after} />
       </div>
       {before.plan !== after.plan && <Notice tone="warn">These are runs of different plans.</Notice>}
+      {!isSameLoad(before, after) && <Notice tone="warn">The two runs had different loads.</Notice>}
       {!(hasEnded(before) && hasEnded(after)) && <Notice tone="warn">One of the runs has not ended.</Notice>}
       {Math.min(before.series.length, after.series.length) < MIN_INTERVALS && (
         <Notice>To tell a change from noise, both runs must last at least {MIN_INTERVALS} seconds.</Notice>
