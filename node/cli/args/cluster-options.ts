@@ -3,6 +3,7 @@
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
@@ -41,7 +42,7 @@ export const UP = {
       "native, or classic for receivers such as Azure's (default: native)",
     ),
     flag("metrics-detail", "string", "LEVEL", "full, lean or auto, as for agent (default: auto)"),
-    { ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"), default: null },
+    ...PROGRAMS.map(({ imageFlag }) => imageFlag),
     flag("pull-secret", "string", "NAME", "Secret in the namespace that logs in to the registry"),
     flag("toleration", "list", "KEY[=VALUE]:EFFECT", "also run on nodes with this taint; may be repeated"),
     flag(

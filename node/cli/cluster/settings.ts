@@ -100,7 +100,7 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ...(remoteWriteUrl !== null && { remoteWriteUrl }),
     ...Object.fromEntries(
       PROGRAMS.flatMap((program) => {
-        const isWanted = (values as Record<string, unknown>)[program.imageFlag.name] ?? null;
+        const isWanted = values[program.imageFlag.name];
         return isWanted === null ? [] : [[fieldOf(program), isWanted]];
       }),
     ),

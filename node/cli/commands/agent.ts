@@ -7,6 +7,7 @@ import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { programsIn } from "../../tools/flags.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 import { startAgent } from "../local/start-agent.ts";
@@ -91,7 +92,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     planAtStart: plan?.document ?? null,
     planAtStartBlobs: plan?.blobs ?? new Map(),
     allowScripts: values["allow-scripts"],
-    python: values.python,
+    ...programsIn(values),
     isPythonLocal: values["local-python"],
     secretsDir: values["secrets-dir"],
     ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
@@ -133,7 +134,7 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
     return null;
   }
   const { target, env, zones, "target-url": defaultTarget, "min-agents": minAgents } = values;
-  const own = { target, env, zones, python: values.python, "target-url": defaultTarget, "min-agents": minAgents };
+  const own = { target, env, zones, ...programsIn(values), "target-url": defaultTarget, "min-agents": minAgents };
   const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, "agent");
   checkPlanAtStart(loaded);
   // The run starts as soon as minAgents have joined, and they are usually started with the same options.

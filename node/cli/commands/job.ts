@@ -8,6 +8,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
+import { programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
 import { type Job, jobObjects } from "../cluster/job-objects.ts";
@@ -102,9 +103,9 @@ function withPortablePaths(values: Values): Values {
   return { ...values, ...Object.fromEntries(paths) };
 }
 
-/** Writes the options that differ from their defaults as flags again. The image has a Python of its own. */
+/** Writes the options that differ from their defaults as flags again. The image has programs of its own. */
 function argumentsOf(values: Values): string[] {
-  return PUBLISHED_BY_JOB.filter(({ name }) => name !== "python").flatMap(({ name, type, default: usual }) => {
+  return PUBLISHED_BY_JOB.filter(({ name }) => !(name in programsIn({}))).flatMap(({ name, type, default: usual }) => {
     const value: unknown = values[name];
     if (JSON.stringify(value) === JSON.stringify(usual)) return [];
     if (type === "duration") return [`--${name}=${isForever(value as number) ? FOREVER : `${value}ms`}`];
