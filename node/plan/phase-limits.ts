@@ -10,5 +10,6 @@ export const FLOW_PHASE_TIMEOUT_MS = 600_000;
 
 /** Returns how long a phase may take, or null if the plan does not have it. A script has k6's options for that. */
 export function phaseTimeoutMs(plan: Plan, phase: "setup" | "teardown"): number | null {
-  return plan.script?.[`${phase}TimeoutMs`] ?? (plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS);
+  const ownMs = plan.script?.[`${phase}TimeoutMs`] ?? plan.phaseTimeoutsMs?.[phase];
+  return ownMs ?? (plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS);
 }

@@ -28,6 +28,7 @@ export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
 /** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
 const FEATURES: readonly Feature[] = [
   { name: "trace", level: 4, isUsedBy: (plan) => plan.trace !== undefined },
+  { name: "a new kind of test", level: 4, isUsedBy: (plan) => plan.isNewKind === true },
   ...SCRIPT_FEATURES.map((name): Feature => ({
     name,
     level: 4,

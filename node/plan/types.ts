@@ -18,6 +18,12 @@ export interface Traits {
   readonly hasLiveVus?: boolean;
   /** The processes of the test exchange messages with the command that follows the run. */
   readonly hasMessages?: boolean;
+  /** The VUs may all stop before their time is over, which ends the run. */
+  readonly mayEndEarly?: boolean;
+  /** The load cannot be scaled while the run lasts. */
+  readonly hasFixedLoad?: true;
+  /** Agents of the previous release do not know this kind of test. */
+  readonly isNewKind?: true;
 }
 
 /** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
@@ -49,6 +55,8 @@ export interface Plan extends Traits {
   readonly setup?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
   readonly teardown?: readonly Step[];
+  /** A test whose own processes run a setup or a teardown has the limit of that phase here. */
+  readonly phaseTimeoutsMs?: { readonly setup?: number; readonly teardown?: number };
   /** The HTTP settings of setup and teardown. */
   readonly phaseHttp?: HttpSettings;
   /** The values of `{{ env.NAME }}`, as the publishing command found them. */
@@ -166,6 +174,8 @@ export interface Scenario {
   readonly env?: Readonly<Record<string, string>>;
   /** A VU starts an iteration at most once in this time, as with Locust's `constant_pacing`. */
   readonly pacingMs?: number;
+  /** The VUs of a child process take numbers from this many pools, for the rows and counters of their tool. */
+  readonly sequences?: number;
 }
 
 /**

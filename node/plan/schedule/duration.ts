@@ -39,6 +39,7 @@ const durations = new WeakMap<Plan, number>();
  * may finish at any time.
  */
 export function minDurationMs(plan: Plan): number {
+  if (plan.mayEndEarly) return 0;
   const timed = plan.scenarios.filter(({ executor }) => !hasFixedIterations(executor));
   return Math.max(0, ...timed.map((scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor)));
 }

@@ -17,10 +17,10 @@ const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
   /**
-   * The numbers are fixed iterations, the `iterationInTest` of a script's VUs, rows of the `unique` table, or late
-   * arrivals (late-pools.ts).
+   * The numbers are fixed iterations, the `iterationInTest` of a script's VUs, rows of the `unique` table, late
+   * arrivals (late-pools.ts), or one of `Scenario.sequences`.
    */
-  readonly kind: "iterations" | "numbers" | "rows" | "arrivals";
+  readonly kind: "iterations" | "numbers" | "rows" | "arrivals" | "sequence";
   readonly scenario: number;
   readonly table?: string;
   readonly vus: number;
@@ -91,9 +91,20 @@ export interface WithRanges {
 const pools = new WeakMap<Plan, readonly Pool[]>();
 
 export function poolsOf(plan: Plan): readonly Pool[] {
-  const known = pools.get(plan) ?? plan.scenarios.flatMap((scenario, index) => poolsOfScenario(plan, scenario, index));
-  pools.set(plan, known);
-  return known;
+  return pools.getOrInsertComputed(plan, () =>
+    plan.scenarios.flatMap((scenario, i) => [...poolsOfScenario(plan, scenario, i), ...sequencesOf(scenario, i)]),
+  );
+}
+
+function sequencesOf({ executor, sequences = 0 }: Scenario, scenario: number): Pool[] {
+  const vus = plannedVus(executor);
+  return new Array<Pool>(sequences).fill({
+    kind: "sequence",
+    scenario,
+    vus,
+    total: MAX_SCRIPT_NUMBER,
+    isMovable: true,
+  });
 }
 
 function poolsOfScenario(plan: Plan, { executor, exec, vuTables = [] }: Scenario, scenario: number): Pool[] {

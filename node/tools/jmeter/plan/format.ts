@@ -1,0 +1,96 @@
+// The format of a plan that runs a JMeter plan. Only commands write it.
+
+import { LIMITS } from "../../../plan/defaults.ts";
+import { KEYS } from "../../../plan/document/schema.ts";
+import type { Format } from "../../../plan/format.ts";
+import type { Problem } from "../../../plan/syntax/diagnostics.ts";
+import { dictionary, flag, integer, leaf, list, optional, readMatch } from "../../../plan/syntax/schema-kit.ts";
+import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.ts";
+import { scenariosOf, startsOf } from "./scenarios.ts";
+import { type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
+
+/** JMeter has no limit for its setUp and tearDown groups. The swarm needs one to give up on an agent that hangs. */
+const PHASE_TIMEOUT_MS = 3_600_000;
+/** Each sequence takes memory for every thread, on each agent and in the messages to its backup. */
+const MAX_SEQUENCES = 1000;
+/** Every agent holds the schedule of all threads of a group. */
+const MAX_THREADS = 1_000_000;
+/** Agents write the files into a folder, which no name may leave. */
+const RELATIVE = /^(?!\/|[A-Za-z]:|(.*\/)?\.\.(\/|$))[^\\\0]+$/s;
+
+const text = (description: string): Schema => leaf(readText(LIMITS.textBytes, 0), { type: "string" }, description);
+const path = (description: string): Schema =>
+  leaf(readMatch(RELATIVE, "a relative path without .. or \\"), { type: "string" }, description);
+const time = (description: string): Schema => integer(description, 0, LIMITS.durationMs);
+
+const GROUP = struct("A thread group.", {
+  name: text("Its name."),
+  threads: integer("Its threads in the whole swarm.", 1, MAX_THREADS),
+  loops: optional(integer("The loops of each thread.", 1, 2 ** 31)),
+  curve: list("Its threads over time.", list("A time in ms and a count.", time("A number."), 2, 2), 1, LIMITS.stages),
+  endMs: optional(time("When its last thread stops.")),
+  endsEarly: flag("Whether its threads may stop earlier."),
+  sequences: integer("Its data files, counters and throughput controllers.", 0, MAX_SEQUENCES),
+});
+
+const JMETER = struct("A JMeter plan, which real JMeter runs.", {
+  file: path("The .jmx file among `files`."),
+  cwd: optional(path("The working directory among `files`.")),
+  args: optional(list("JMeter's flags for properties and the proxy.", text("A flag."), 0, LIMITS.variables)),
+  jars: optional(list("The jars among `files`.", path("A jar."), 0, LIMITS.files)),
+  env: optional(
+    dictionary("Variables for JMeter.", readMatch(/^[^=\0]+$/, "a name without ="), text("The value."), {
+      max: LIMITS.variables,
+    }),
+  ),
+  results: optional(flag("If true, the lines of the results file go to the command.")),
+  acceptsLocal: optional(flag("If true, each process may have its own locks and queues.")),
+  layout: struct("What JMeter found in the file.", {
+    serial: flag("Whether the groups run one after another."),
+    setup: flag("Whether one agent runs something before the load."),
+    teardown: flag("Whether one agent runs something after the load."),
+    groups: list("The thread groups of the load.", GROUP, 1, LIMITS.scenarios),
+  }),
+});
+
+function read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<JmeterPlan> {
+  const written = document["jmeter"] as Partial<JmeterSettings> & Pick<JmeterSettings, "file" | "layout">;
+  const jmeter = { cwd: ".", args: [], jars: [], env: {}, results: false, acceptsLocal: false, ...written };
+  const { layout } = jmeter;
+  for (const name of Object.keys(document["files"] ?? {}))
+    if (!RELATIVE.test(name)) problems.push({ path: ["files", name], message: "must be a relative path without .." });
+  for (const [i, { curve, endMs = Number.POSITIVE_INFINITY }] of layout.groups.entries())
+    if (curve.some(([atMs], k) => atMs >= (curve[k + 1]?.[0] ?? endMs)))
+      problems.push({ path: ["jmeter", "layout", "groups", i, "curve"], message: "must go forward in time" });
+  if (document["onMinority"] === "hold")
+    problems.push({ path: ["onMinority"], message: "cannot be hold, because both sides would use the same rows" });
+  const starts = startsOf(layout);
+  const isOpenEnded = layout.groups.some(
+    ({ loops, endsEarly }, i) => loops === undefined && (endsEarly || starts[i] === null),
+  );
+  return {
+    jmeter,
+    scenarios: scenariosOf(layout),
+    hasMessages: jmeter.results,
+    hasLiveVus: isOpenEnded,
+    mayEndEarly: isOpenEnded,
+    phaseTimeoutsMs: {
+      ...(layout.setup && { setup: PHASE_TIMEOUT_MS }),
+      ...(layout.teardown && { teardown: PHASE_TIMEOUT_MS }),
+    },
+  };
+}
+
+const { name, start, onMinority, zones, observe, files, thresholds, $schema } = KEYS;
+const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, $schema };
+
+export const format: Format = {
+  schema: struct("A plan that runs a JMeter plan.", keys),
+  target: "none",
+  isGenerated: true,
+  own: {
+    key: "jmeter",
+    read,
+    filesOf: (plan) => [settingsOf(plan).file, ...settingsOf(plan).jars].map((file) => [file, ["jmeter"]]),
+  },
+};

@@ -1,0 +1,53 @@
+// Turns thread groups into scenarios.
+
+import { FOREVER_MS } from "../../../plan/syntax/forever.ts";
+import type { Scenario } from "../../../plan/types.ts";
+import type { Layout, ThreadGroup } from "./types.ts";
+
+/** JMeter waits for its last samples without a limit. Here they are interrupted after this time. */
+const GRACEFUL_STOP_MS = 60_000;
+
+/** Returns when each group starts, or null if that is known only once the group before it has ended. */
+export function startsOf({ serial, groups }: Layout): (number | null)[] {
+  let atMs: number | null = 0;
+  return groups.map(({ loops, endMs, endsEarly }) => {
+    const startMs = atMs;
+    if (serial) atMs = atMs === null || loops !== undefined || endsEarly || endMs === undefined ? null : atMs + endMs;
+    return startMs;
+  });
+}
+
+export function scenariosOf(layout: Layout): Scenario[] {
+  const starts = startsOf(layout);
+  const names = new Set<string>();
+  return layout.groups.map((group, i) => {
+    const { threads, loops, endMs, endsEarly } = group;
+    const startMs = starts[i] ?? null;
+    let name = group.name || "Thread Group";
+    while (names.has(name)) name += ` ${i + 1}`;
+    names.add(name);
+    // Only an engine with a pool stays ready for more work after its threads have stopped.
+    const sequences = Math.max(group.sequences, Number(endsEarly && loops === undefined));
+    const common = { name, startTimeMs: 0, gracefulStopMs: GRACEFUL_STOP_MS, flow: [], sequences };
+    if (loops !== undefined) {
+      const maxDurationMs = startMs === null || endMs === undefined ? FOREVER_MS : startMs + endMs;
+      return { ...common, executor: { kind: "per-vu-iterations", vus: threads, iterations: loops, maxDurationMs } };
+    }
+    if (startMs === null)
+      return { ...common, executor: { kind: "constant-vus", vus: threads, durationMs: FOREVER_MS } };
+    return { ...common, ...timedScenario(group, startMs) };
+  });
+}
+
+/** Describes the VU time of a group without a loop count. */
+export function timedScenario(group: ThreadGroup, startMs: number): Pick<Scenario, "startTimeMs" | "executor"> {
+  const { curve, threads, endMs = FOREVER_MS + curve.at(-1)![0] } = group;
+  const [firstMs, startVUs] = curve[0]!;
+  const startTimeMs = startMs + firstMs;
+  if (curve.every(([, count]) => count === threads))
+    return { startTimeMs, executor: { kind: "constant-vus", vus: threads, durationMs: endMs - firstMs } };
+  const stages = [...curve.slice(1), [endMs, curve.at(-1)![1]] as const]
+    .map(([atMs, target], i) => ({ durationMs: atMs - curve[i]![0], target }))
+    .filter(({ durationMs }) => durationMs > 0);
+  return { startTimeMs, executor: { kind: "ramping-vus", startVUs, stages, gracefulRampDownMs: GRACEFUL_STOP_MS } };
+}

@@ -1,0 +1,50 @@
+// Defines the settings of a JMeter plan in a parsed plan.
+
+import type { Plan } from "../../../plan/types.ts";
+
+export interface JmeterPlan extends Plan {
+  /** Each of the layout's thread groups is one scenario without steps. */
+  readonly jmeter?: JmeterSettings;
+}
+
+export function settingsOf(plan: JmeterPlan): JmeterSettings {
+  return plan.jmeter!;
+}
+
+/** Paths are keys of `Plan.files`, or folders among them. */
+export interface JmeterSettings {
+  readonly file: string;
+  readonly cwd: string;
+  /** JMeter's own flags for properties, the proxy and the log level. Their paths are relative to `cwd`. */
+  readonly args: readonly string[];
+  readonly jars: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** If true, the lines of the results file go to the command that follows the run. */
+  readonly results: boolean;
+  /** If true, the user accepts that each process has its own locks and queues. */
+  readonly acceptsLocal: boolean;
+  readonly layout: Layout;
+}
+
+/** What JMeter found in the file (runtime/java/loadswarm/Script.java). Each agent checks that it finds the same. */
+export interface Layout {
+  readonly serial: boolean;
+  readonly setup: boolean;
+  readonly teardown: boolean;
+  readonly groups: readonly ThreadGroup[];
+}
+
+/** The times count from the start of the group. */
+export interface ThreadGroup {
+  readonly name: string;
+  readonly threads: number;
+  /** This is absent if the threads loop until their time is over. */
+  readonly loops?: number;
+  /** The number of threads changes linearly between these points. */
+  readonly curve: readonly (readonly [atMs: number, threads: number])[];
+  readonly endMs?: number;
+  /** True if the threads may stop before `endMs`, as at the end of a data file. */
+  readonly endsEarly: boolean;
+  /** The number of data files, counters and throughput controllers that the threads take turns in. */
+  readonly sequences: number;
+}

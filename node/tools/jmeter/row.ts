@@ -1,0 +1,25 @@
+// The row of JMeter plans, which real JMeter runs in one JVM on each agent.
+
+import { createRequire } from "node:module";
+import type { Tool } from "../tool.ts";
+
+const require = createRequire(import.meta.url);
+
+export const jmeter: Tool = {
+  kind: "jmeter",
+  noun: "JMeter plan",
+  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, isNewKind: true },
+  cost: {
+    requestsPerCore: 4000,
+    benchmark: "a JMeter plan with one HTTP sampler",
+    runMiB: 800,
+    workerMiB: 0,
+    vuKiB: 300,
+    pool: "per-vu",
+  },
+  hasDocument: (document) => document["jmeter"] !== undefined,
+  format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
+  sources: () => [],
+  findProgram: (named, env) =>
+    (require("./runtime/find-jmeter.ts") as typeof import("./runtime/find-jmeter.ts")).findJmeter(named, env),
+};

@@ -1,0 +1,49 @@
+// Checks how the thread groups of a JMeter plan become scenarios and pools.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import "../../../node/tools/table.ts";
+import { parsePlan } from "../../../node/plan/parse.ts";
+import { requiredLevel } from "../../../node/plan/required-level.ts";
+import { durationMs, minDurationMs } from "../../../node/plan/schedule/duration.ts";
+import { poolsOf } from "../../../node/plan/schedule/pools.ts";
+import { whyNotScaled } from "../../../node/plan/schedule/scaling.ts";
+import { vusNow } from "../../../node/plan/schedule/vu-time.ts";
+
+const group = (more) => ({ name: "users", threads: 4, curve: [[0, 4]], endsEarly: false, sequences: 0, ...more });
+
+function parsed(groups, { serial = false, file = "plan.jmx" } = {}) {
+  const files = { [file]: { sha256: "0".repeat(64), sizeBytes: 1 } };
+  const layout = { serial, setup: false, teardown: false, groups };
+  return parsePlan(JSON.stringify({ name: "plan", files, jmeter: { file, layout } }));
+}
+
+it("timed groups that run one after another have fixed starts", () => {
+  const curve = [
+    [1000, 1],
+    [4000, 4],
+  ];
+  const { plan } = parsed([group({ endMs: 5000 }), group({ curve, endMs: 6000 })], { serial: true });
+  const threadsAt = (ms) => plan.scenarios.map((scenario) => vusNow(scenario, [], ms));
+  assert.equal([0, 5500, 7000, 10_000].map(threadsAt).join(" "), "4,0 0,0 0,2 0,4");
+  assert.deepEqual([durationMs(plan), minDurationMs(plan)], [11_000, 11_000]);
+  assert.equal(plan.scenarios.map(({ name }) => name).join(), "users,users 2");
+});
+
+it("loops and sequences are pools, and a group that follows counted loops has no fixed end", () => {
+  const { plan } = parsed([group({ loops: 3, sequences: 1 }), group({ endMs: 5000, sequences: 1 })], { serial: true });
+  const pools = poolsOf(plan).map(({ kind, scenario }) => `${kind} ${scenario}`);
+  assert.deepEqual(pools, ["iterations 0", "sequence 0", "sequence 1"]);
+  assert.equal(minDurationMs(plan), 0);
+});
+
+it("agents of the previous release get no such plan, and it cannot be scaled", () => {
+  const { plan } = parsed([group({ endMs: 5000 })]);
+  assert.equal(requiredLevel(plan).level, 4);
+  assert.notEqual(whyNotScaled(plan, 2), null);
+});
+
+it("no file may leave the folder of the run", () => {
+  for (const file of ["../a.jmx", "a/../../a.jmx", "/a.jmx", "a\\b.jmx"])
+    assert.equal(parsed([group({ loops: 1 })], { file }).ok, false, file);
+});
