@@ -3,11 +3,12 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../node/core/summary-type.ts";
 import { installedCommand } from "./installed.ts";
@@ -41,8 +42,10 @@ export async function run(): Promise<boolean> {
   await probe[Symbol.asyncDispose]();
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
   const [program, ...args] = installedCommand();
-  const start = (...more: string[]) => spawn(program, [...args, ...more], { cwd: folder.path, stdio: "ignore" });
+  const start = (...more: string[]) =>
+    spawn(program, [...args, ...more], { cwd: folder.path, stdio: ["ignore", "ignore", "pipe"] });
   using agent = start("agent", "--api", api, "--listen", "127.0.0.1:0", "--workers", "1", "--state-dir", "state");
+  agent.stderr.resume();
   while (!(await fetch(`http://${api}/readyz`).catch(() => null))?.ok) {
     if (agent.exitCode !== null) throw new Error(`the agent ended with ${agent.exitCode}`);
     await sleep(200);
@@ -50,10 +53,12 @@ export async function run(): Promise<boolean> {
   const names = Object.keys(LATENCIES_MS);
   const publish = async (id: string, slow: string | null, flags: string[]): Promise<Summary> => {
     const factor = 1 + RUN_NOISE * Math.random();
-    const flow = names.map((name) => ({ name, get: `${base}/${name}/${factor * (name === slow ? 1.25 : 1)}` }));
+    const flow = names.map((name) => ({ name, get: `/${name}/${factor * (name === slow ? 1.25 : 1)}` }));
     const scenarios = { main: { executor: "constant-arrival-rate", rate: 20, duration: "2s", flow } };
-    writeFileSync(join(folder.path, `${id}.yaml`), JSON.stringify({ name: "gate", scenarios }));
-    await once(start("publish", `${id}.yaml`, "--to", api, "--json", `${id}.json`, ...flags), "exit");
+    writeFileSync(join(folder.path, `${id}.yaml`), JSON.stringify({ name: "gate", target: base, scenarios }));
+    const command = start("publish", `${id}.yaml`, "--to", api, "--json", `${id}.json`, ...flags);
+    const [messages] = await Promise.all([text(command.stderr), once(command, "exit")]);
+    if (!existsSync(join(folder.path, `${id}.json`))) throw new Error(`run ${id} has no summary: ${messages}`);
     return JSON.parse(readFileSync(join(folder.path, `${id}.json`), "utf8"));
   };
   // The baselines must have passed, so a group in which the machine stalled is followed by another.
