@@ -343,6 +343,8 @@ export interface Summary {
   >;
   /** This is present if the run is a locustfile. */
   locust?: LocustResults;
+  /** This is present if a scenario may wait for the VUs of another. `startedAtMs` counts from the start of the run. */
+  vuGroups?: { scenario: string; startedAtMs?: number; stoppedVus: number }[];
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;

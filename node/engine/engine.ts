@@ -140,7 +140,8 @@ export class LoadEngine {
   runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, cancel?: AbortSignal): Promise<PhaseResult> {
     const job = { phase, run, plan, inputs: { ...inputs, hasSamples: this.#options.wantsSamples?.(plan) ?? false } };
     const signal = AbortSignal.any([this.#closing.signal, ...(cancel === undefined ? [] : [cancel])]);
-    if (plan.runsInSandbox) return this.#scriptEngine().runPhase(job, signal);
+    const engine = this.#processEngineOf(plan);
+    if (engine !== null) return engine.runPhase(job, signal);
     const { guard, onLog, onSamples } = this.#options;
     return runPhaseInThread(job, {
       guard,

@@ -3,8 +3,9 @@
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
-import type { RunInputs } from "../base/resources.ts";
+import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
+import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { type ChildOptions, ChildRun } from "./child-run.ts";
 import type { ChildTest } from "./contract.ts";
@@ -42,9 +43,19 @@ export class ChildEngine implements ProcessEngine {
     this.#runs.get(run)?.release();
   }
 
-  assign(assignment: Assignment): void {
+  assign(assignment: Assignment, inputs: RunInputs): void {
     // An agent gets a share only after it has prepared the run.
-    this.#runs.get(assignment.run)?.assign(assignment);
+    this.#runs.get(assignment.run)?.assign(assignment, inputs);
+  }
+
+  /** A teardown gets a new process if that of the load had to be killed. */
+  async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
+    try {
+      signal.throwIfAborted();
+      return await this.#runOf(job.run, job.plan, job.inputs).runPhase(job, signal);
+    } catch (error) {
+      return failedPhase(`${job.phase} could not begin: ${(error as Error).message}`);
+    }
   }
 
   sendClock(): void {

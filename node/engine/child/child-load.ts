@@ -1,10 +1,11 @@
 // The load of one test on this agent, from its first assignment to its final report. It tells each process which
 // users to run, and accounts for what they did.
 
-import { intervalMs } from "../../metrics/results.ts";
+import { intervalMs, type Snapshot } from "../../metrics/results.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
+import { poolsOf, type WithRanges } from "../../plan/schedule/pools.ts";
 import { type Assignment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { cut } from "../../plan/schedule/stripe.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
@@ -13,6 +14,7 @@ import type { Arena } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
+import { ChildRanges } from "./child-ranges.ts";
 import type { ChildBatch, ChildTest } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
@@ -29,17 +31,19 @@ const FRESH_START_MS = 250;
 interface Part {
   readonly arena: Arena;
   readonly recorder: ReturnType<ChildTest["recorderOf"]>;
-  readonly meter: VuMeter;
+  readonly meters: VuMeter[];
   share: MeteredShare;
   /** This is null while no process is ready. */
   worker: Worker | null;
   sent: string;
+  isReplaced: boolean;
 }
 
 export interface LoadHost {
   readonly member: string;
   readonly clock: SharedClock;
   readonly listener: EngineListener;
+  readonly setupData: string | null;
   /** The users have been told to stop for good, and have `graceMs` to do so. */
   onEnding(graceMs: number): void;
 }
@@ -52,6 +56,9 @@ export class ChildLoad {
   readonly #parts: Part[];
   readonly #widthMs: number;
   readonly #isLate: boolean;
+  readonly #meteredFromMs: number;
+  /** This is null if the plan has no counted work. */
+  readonly #ranges: ChildRanges | null;
   #timer: NodeJS.Timeout | undefined;
   #reportedSecond = 0;
   #isEnding = false;
@@ -65,13 +72,12 @@ export class ChildLoad {
     this.#widthMs = intervalMs(durationMs(plan));
     const nowMs = host.clock.nowMs();
     this.#isLate = nowMs > startAtMs + FRESH_START_MS;
-    const metered = { scenario: test.metered, index: 0, startAtMs, widthMs: this.#widthMs };
+    this.#meteredFromMs = this.#isLate ? nowMs : startAtMs;
+    this.#ranges = poolsOf(plan).length > 0 ? new ChildRanges() : null;
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
       const share = shareOf(assignment, index, test.processes);
-      const blocked = (): number => (this.#parts[index]!.worker === null ? Number.POSITIVE_INFINITY : 0);
-      const meter = new VuMeter({ ...metered, arena, fromMs: this.#isLate ? nowMs : startAtMs, blocked }, share);
-      return { arena, recorder: test.recorderOf(arena), meter, share, worker: null, sent: "" };
+      return { arena, recorder: test.recorderOf(arena), meters: [], share, worker: null, sent: "", isReplaced: false };
     });
   }
 
@@ -79,12 +85,17 @@ export class ChildLoad {
     return this.#assignment.startAtMs;
   }
 
+  get hasRanges(): boolean {
+    return this.#ranges !== null;
+  }
+
   assign(assignment: Assignment): void {
     const endAtMs = Math.min(assignment.endAtMs, this.#isEnding ? this.#assignment.endAtMs : assignment.endAtMs);
     this.#assignment = { ...assignment, startAtMs: this.startAtMs, endAtMs };
     for (const [index, part] of this.#parts.entries()) {
+      const meters = this.#metersOf(part);
       part.share = shareOf(this.#assignment, index, this.#parts.length);
-      part.meter.retarget(part.share, this.#host.clock.nowMs(), this.#lease());
+      for (const meter of meters) meter.retarget(part.share, this.#host.clock.nowMs(), this.#lease());
     }
     if (this.#isEnding && assignment.graceMs !== undefined) this.#host.onEnding(this.#graceLeftMs());
     this.#tick();
@@ -94,10 +105,11 @@ export class ChildLoad {
   attach(index: number, worker: Worker): void {
     const part = this.#parts[index]!;
     const nowMs = this.#host.clock.nowMs();
-    if (this.#isLate || nowMs > this.startAtMs + FRESH_START_MS) part.meter.count(nowMs, this.#lease());
+    if (this.#isLate || nowMs > this.startAtMs + FRESH_START_MS) this.#count(part, nowMs);
     Object.assign(part, { worker, sent: "" });
     this.#sendLease(worker);
-    if (this.#isEnding) worker.send({ kind: "end", isGraceful: false });
+    if (this.#host.setupData !== null) worker.send({ kind: "setupData", data: this.#host.setupData });
+    if (this.#isEnding) worker.send({ kind: "end", isGraceful: false, graceMs: 0 });
     else this.#tick();
   }
 
@@ -105,7 +117,9 @@ export class ChildLoad {
   detach(index: number, crash: string | null): void {
     const part = this.#parts[index]!;
     part.worker = null;
+    part.isReplaced = true;
     part.arena.abandon();
+    this.#ranges?.forget();
     if (crash === null) return;
     const { series } = part.arena;
     const tags = reservedTags({ name: `${this.#test.subject}'s process`, status: "0", kind: PROCESS_CRASH });
@@ -118,12 +132,16 @@ export class ChildLoad {
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
-    part.meter.count(batch.isLast ? this.#host.clock.nowMs() : atMs, this.#lease());
+    this.#count(part, batch.isLast ? this.#host.clock.nowMs() : atMs);
+    if (this.#ranges === null || batch.ranges === undefined) return;
+    this.#ranges.take(batch.ranges);
+    if (this.#ranges.isDone(this.#assignment)) this.end(true);
+    else if (batch.isUrgent && !batch.isLast) this.#host.listener.onSnapshot(this.#snapshot(false));
   }
 
   retarget(change: (elapsedMs: number, isLate: boolean) => void): void {
     const nowMs = this.#host.clock.nowMs();
-    for (const { meter } of this.#parts) meter.count(nowMs, this.#lease());
+    for (const part of this.#parts) this.#count(part, nowMs);
     change(Math.max(0, nowMs - this.startAtMs), this.#isLate);
     this.#tick();
   }
@@ -133,12 +151,13 @@ export class ChildLoad {
   }
 
   /** Stops the users now, whatever the assignment says. */
-  end(isGraceful: boolean): void {
+  end(isGraceful: boolean, maxGraceMs = Number.POSITIVE_INFINITY): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
     this.#assignment = { ...this.#assignment, endAtMs: Math.min(this.#endAtMs(), this.#host.clock.nowMs()) };
-    for (const { worker } of this.#parts) worker?.send({ kind: "end", isGraceful });
-    this.#host.onEnding(this.#graceLeftMs());
+    const graceMs = Math.min(maxGraceMs, this.#graceLeftMs());
+    for (const { worker } of this.#parts) worker?.send({ kind: "end", isGraceful, graceMs });
+    this.#host.onEnding(graceMs);
   }
 
   measure(): Measured {
@@ -152,10 +171,13 @@ export class ChildLoad {
 
   finish(): void {
     this.cancel();
-    const { clock, listener } = this.#host;
+    const { listener } = this.#host;
     if (this.#reportedSecond === 0) this.#diagnose(this.#endAtMs() - 1);
-    for (const { meter } of this.#parts) meter.count(this.#endAtMs(), this.#lease());
-    listener.onSnapshot(this.#report.snapshot(clock.nowMs(), true));
+    for (const part of this.#parts) {
+      this.#count(part, this.#endAtMs());
+      part.arena.abandon();
+    }
+    listener.onSnapshot(this.#snapshot(true));
     listener.onFinished?.(this.measure());
   }
 
@@ -163,6 +185,7 @@ export class ChildLoad {
     clearTimeout(this.#timer);
     const nowMs = this.#host.clock.nowMs();
     const elapsedMs = nowMs - this.startAtMs;
+    this.#ranges?.send(this.#parts[0]!.worker, this.#assignment, this.#lease(), nowMs);
     if (nowMs >= this.#endAtMs()) this.end(this.#assignment.graceMs === undefined);
     else if (elapsedMs >= 0 && !this.#isEnding) this.#sendUsers(nowMs);
     const nextMs = elapsedMs < 0 ? 0 : (Math.floor(elapsedMs / TICK_MS) + 1) * TICK_MS;
@@ -181,7 +204,8 @@ export class ChildLoad {
       if (worker === null || text === part.sent) continue;
       if (part.sent === "") this.#sendLease(worker);
       part.sent = text;
-      worker.send({ kind: "users", startMs: worker.childMs(this.#host.clock.monotonicOf(this.startAtMs)), ...wanted });
+      const startMs = worker.childMs(this.#host.clock.monotonicOf(this.startAtMs));
+      worker.send({ kind: "users", startMs, isLate: this.#isLate || part.isReplaced, ...wanted });
     }
   }
 
@@ -189,13 +213,33 @@ export class ChildLoad {
     const { clock, listener } = this.#host;
     this.#reportedSecond = second;
     this.sendLease();
-    for (const { worker, meter } of this.#parts) if (worker === null) meter.count(clock.nowMs(), this.#lease());
+    for (const part of this.#parts) if (part.worker === null) this.#count(part, clock.nowMs());
     const endedMs = this.startAtMs + 1000 * second - 1;
     this.#report.sample(endedMs);
     if (!this.#isEnding) this.#diagnose(endedMs);
     // The listener may assign again, which must not happen in the middle of a tick.
-    const snapshot = this.#report.snapshot(clock.nowMs(), false);
+    const snapshot = this.#snapshot(false);
     queueMicrotask(() => listener.onSnapshot(snapshot));
+  }
+
+  /** An idle load is reported as completely as one that is done, because no other report may follow. */
+  #snapshot(done: boolean): Snapshot & WithRanges {
+    const ranges = this.#ranges?.report();
+    const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };
+    return ranges === undefined ? snapshot : { ...snapshot, ranges };
+  }
+
+  #count(part: Part, atMs: number): void {
+    for (const meter of this.#metersOf(part)) meter.count(atMs, this.#lease());
+  }
+
+  #metersOf(part: Part): VuMeter[] {
+    const { arena, meters, share } = part;
+    const blocked = (): number => (part.worker === null ? Number.POSITIVE_INFINITY : 0);
+    const times = { startAtMs: this.startAtMs, widthMs: this.#widthMs, fromMs: this.#meteredFromMs };
+    for (const scenario of this.#test.metered.slice(meters.length))
+      meters.push(new VuMeter({ scenario, index: meters.length, arena, blocked, ...times }, share));
+    return meters;
   }
 
   #diagnose(atMs: number): void {

@@ -5,11 +5,13 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { type GuardPolicy, TargetGuard } from "../base/guard.ts";
 import type { Mailbox } from "../base/mailbox.ts";
-import type { LogLine } from "../base/resources.ts";
+import { type LogLine, type PhaseResult, type RunInputs, withSetupText } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { cleanerOf, RunLog } from "../threads/log.ts";
+import type { PhaseJob } from "../threads/phase.ts";
 import { ChildLoad } from "./child-load.ts";
+import { ChildPhase } from "./child-phase.ts";
 import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
 import { Restarts } from "./supervision.ts";
 import { Worker } from "./worker.ts";
@@ -44,6 +46,8 @@ export class ChildRun implements RunControl {
   #killTimer: NodeJS.Timeout | undefined;
   #killAtMs = Number.POSITIVE_INFINITY;
   #load: ChildLoad | null = null;
+  #phase: ChildPhase | null = null;
+  #isReleased = false;
   #pastCpuSeconds = 0;
 
   constructor(run: string, test: ChildTest, options: ChildOptions) {
@@ -63,7 +67,7 @@ export class ChildRun implements RunControl {
     this.ready.catch(() => this.release());
   }
 
-  assign(assignment: Assignment): void {
+  assign(assignment: Assignment, inputs: RunInputs): void {
     const { member, clock } = this.#options;
     // A run that has begun keeps its start. Another start wins if the plan was published at two agents at once.
     const known = this.#load;
@@ -71,15 +75,33 @@ export class ChildRun implements RunControl {
       return known.assign(assignment);
     known?.cancel();
     const onEnding = (graceMs: number): void => this.#endWithin(Math.max(MIN_GRACE_MS, graceMs));
-    const load = new ChildLoad(assignment, this.#test, { member, clock, listener: this.#options, onEnding });
+    const { setupData } = withSetupText(inputs);
+    const load = new ChildLoad(assignment, this.#test, { member, clock, listener: this.#options, setupData, onEnding });
     this.#load = load;
     for (const [index, worker] of this.#workers.entries()) if (worker?.isReady) load.attach(index, worker);
     load.assign(assignment);
   }
 
-  /** Ends the processes of a run that never got a share. One that did ends with its load. */
+  /** Rejects if no process is ready for it. */
+  async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
+    await this.ready;
+    const [worker = null] = this.#workers;
+    if (worker === null) throw new Error(`${this.#test.subject}'s process has ended`);
+    await worker.ready;
+    signal.throwIfAborted();
+    const phase = (this.#phase = new ChildPhase(job, this.#test, worker, signal));
+    const result = await phase.result;
+    if (this.#phase === phase) this.#phase = null;
+    this.#log.flush();
+    return result;
+  }
+
+  /** Ends the processes, unless they have a load, with which they then end. */
   release(): void {
-    if (this.#load === null) this.#endWithin(0);
+    this.#isReleased = true;
+    if (this.#load !== null) return;
+    if (this.#test.hasTeardown) this.broadcast({ kind: "exit" });
+    this.#endWithin(this.#test.hasTeardown ? MIN_GRACE_MS : 0);
   }
 
   sendClock(): void {
@@ -97,8 +119,9 @@ export class ChildRun implements RunControl {
   }
 
   close(): Promise<void> {
-    this.#load?.end(false);
-    this.#endWithin(this.#load === null ? 0 : MIN_GRACE_MS);
+    this.release();
+    this.#load?.end(false, MIN_GRACE_MS);
+    this.#endWithin(MIN_GRACE_MS);
     return this.ended;
   }
 
@@ -128,6 +151,8 @@ export class ChildRun implements RunControl {
     const worker: Worker = new Worker(command, onOutput, (message) => {
       if (message.kind === "batch") this.#take(index, worker, message);
       else if (message.kind === "quit") this.#quit();
+      else if (message.kind === "abort") this.#abort(message.reason);
+      else if (message.kind === "phaseEnded") this.#phase?.take(message);
       else if (message.kind === "post") this.#mailbox?.post({ process: index, data: message.data }, message.isUrgent);
       else this.#test.onMessage(message, index, this);
     });
@@ -152,7 +177,18 @@ export class ChildRun implements RunControl {
       if (!this.#refused.has(host)) this.#add({ level: "error", text: notAllowed(this.#test, host) });
       this.#refused.add(host);
     }
-    this.#load?.take(index, worker, batch);
+    if (this.#phase !== null) this.#phase.take(batch);
+    else this.#load?.take(index, worker, batch);
+    if (!batch.isLast) return;
+    if (!this.#test.hasTeardown) return worker.expectExit();
+    // The process stays, since the teardown may need what the load has left in it.
+    this.#finishLoad();
+    if (this.#isReleased) this.release();
+  }
+
+  #abort(reason: string): void {
+    this.#options.onAbort?.(this.#run, this.#clean(this.#test.shown(reason)), true);
+    this.#load?.end(false, MIN_GRACE_MS);
   }
 
   #quit(): void {
@@ -167,7 +203,9 @@ export class ChildRun implements RunControl {
     const [name, cause] = [`${this.#test.subject}'s process`, this.#clean(this.#test.shown(worker.process.cause))];
     this.#load?.detach(index, hasCrashed && !this.isEnding ? cause : null);
     const restart = (): void => void (this.#workers[index] = this.#start(index));
-    const isReplaced = !this.isEnding && this.#restarts[index]!.schedule(restart);
+    // A new process could not know which loops and rows are left.
+    const hadWork = this.#load?.hasRanges === true;
+    const isReplaced = !this.isEnding && !hadWork && this.#restarts[index]!.schedule(restart);
     if (hasCrashed) {
       const next = isReplaced ? " It is started again, and its users count as lost meanwhile." : "";
       const text = `${name} has ended: ${why}.${next}`;
@@ -177,7 +215,7 @@ export class ChildRun implements RunControl {
     if (this.isEnding) return this.#finishIfIdle();
     if (isReplaced) return;
     void this.close();
-    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, true);
+    this.#options.onAbort?.(this.#run, `${name} ${hadWork ? "ended" : "kept ending"} (${cause})`, true);
   }
 
   /** Of several deadlines, the earliest holds. */
@@ -194,13 +232,18 @@ export class ChildRun implements RunControl {
 
   #finishIfIdle(): void {
     if (this.#workers.some((worker) => worker !== null)) return;
+    this.#test.remove();
+    this.#finishLoad();
+    this.#end.resolve();
+  }
+
+  #finishLoad(): void {
     clearTimeout(this.#killTimer);
+    this.#killAtMs = Number.POSITIVE_INFINITY;
     const load = this.#load;
     this.#load = null;
     this.#log.flush();
-    this.#test.remove();
     load?.finish();
-    this.#end.resolve();
   }
 }
 

@@ -1,15 +1,22 @@
 // What a tool whose tests run in child processes gives the engine, and what those processes send.
 //
-// A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`, its
-// `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`). Instants are on the process's monotonic clock,
-// so that a message that waits in the pipe means the same when it is read.
+// A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`,
+// `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`). Instants are on the
+// process's monotonic clock, so that a message that waits in the pipe means the same when it is read.
+//
+// If the plan has pools (plan/schedule/pools.ts), the test must have one process. That gets "ranges" (`RangeOrders`, and
+// the stripe whose VUs it is `dealt`), applies them as plan/schedule/run-ranges.ts does, and reports in each batch.
+//
+// If the plan has a setup or a teardown, a process may get "phase" (`phase`, and setup's `data`) and "cancel", and
+// answers with "phaseEnded". Before the load it gets "setupData" (`data`). With a teardown it stays until "exit".
 //
 // If the run has a mailbox, a process may at any time "post" to the command that follows the run. It gets that command's
 // messages as "letter" (`data`), and "follower" (`isPresent`) when the command is gone or back.
 
+import type { RangeReport } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
-import type { LogLine } from "../base/resources.ts";
+import type { LogLine, Phase } from "../base/resources.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Command, OnOutput } from "./process.ts";
 
@@ -27,15 +34,20 @@ export interface ChildBatch {
   /** This is true once the users can start, from when on the process must send a message every few seconds. */
   readonly hasStarted: boolean;
   readonly isLast: boolean;
+  readonly ranges?: RangeReport;
+  /** This is true if the core waits for the ranges, or if the process has become idle or busy. */
+  readonly isUrgent?: boolean;
 }
 
-/** With "quit", the test ends its run as planned. */
+/** With "quit", the test ends its run as planned, and with "abort" as failed. */
 export type FromChild =
   | { readonly kind: "ready"; readonly hosts: readonly string[]; readonly atMs: number }
   | { readonly kind: "failed"; readonly message: string; readonly file: string | null; readonly line: number | null }
   /** "starting" comes just before the first users, who may keep the process from sending a batch for seconds. */
   | { readonly kind: "alive" | "starting" | "quit" }
   | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
+  | { readonly kind: "abort"; readonly reason: string }
+  | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
   | ChildBatch;
 
 /** One run of a test on this agent. */
@@ -44,15 +56,16 @@ export interface ChildTest {
   readonly subject: string;
   readonly processes: number;
   readonly command: Command;
-  /** VU time is counted against this scenario. */
-  readonly metered: Scenario;
+  /** VU time is counted against these scenarios. The test may append one whose start it learns during the run. */
+  readonly metered: readonly Scenario[];
+  readonly hasTeardown?: boolean;
   /** Receives what the processes print. Without it, that goes into the run's log. */
   readonly onOutput?: OnOutput | undefined;
   setup(index: number): object;
   /** Says what the whole swarm is to run now. The time never goes backwards. */
   usersAt(elapsedMs: number, factors: readonly Factor[]): object;
   /** Returns what records the batches of one process, and of those that replace it. */
-  recorderOf(arena: Arena): { record(batch: ChildBatch, interval: number, atMs: number): void };
+  recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): void };
   /** Receives the messages of the tool's own kinds. */
   onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
   /** Returns a text as the log shows it. */

@@ -68,6 +68,10 @@ export class Worker implements MonitoredThread {
     this.process.send(message, message.kind);
   }
 
+  expectExit(): void {
+    setTimeout(() => void this.process.kill("it has finished"), EXIT_MS).unref();
+  }
+
   /** Converts a monotonic instant to the process's clock. The result is never too late. */
   childMs(monotonic: number): number {
     return monotonic + this.#aheadMs;
@@ -85,6 +89,5 @@ export class Worker implements MonitoredThread {
     this.last = batch;
     const { idle, active } = this.#time;
     this.#time = { idle: idle + batch.elapsedMs - batch.busyMs, active: active + batch.busyMs, utilization: 0 };
-    if (batch.isLast) setTimeout(() => void this.process.kill("it has finished"), EXIT_MS).unref();
   }
 }

@@ -7,7 +7,7 @@ import type { GuardPolicy } from "../base/guard.ts";
 import type { Mailbox } from "../base/mailbox.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { Programs } from "../base/program.ts";
-import type { RunInputs } from "../base/resources.ts";
+import type { Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "./listener.ts";
 
@@ -17,12 +17,21 @@ export interface Usage extends OpenCounts {
   readonly residentBytes: number;
 }
 
+export interface PhaseJob {
+  readonly phase: Phase;
+  readonly run: string;
+  readonly plan: Plan;
+  readonly inputs: RunInputs;
+}
+
 export interface ProcessEngine {
   /** Resolves when the run could start at once, and rejects with the reason why this agent cannot run it. */
   prepare(run: string, plan: Plan, inputs: RunInputs): Promise<void>;
   /** Frees what `prepare` has started, as soon as the run's load and phases have ended. */
   release(run: string): void;
   assign(assignment: Assignment, inputs: RunInputs): void;
+  /** Never rejects. */
+  runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult>;
   /** Passes the agent's lease and swarm time on to the processes. */
   sendClock(): void;
   measure(): Measured[];

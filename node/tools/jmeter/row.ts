@@ -20,6 +20,8 @@ export const jmeter: Tool = {
   hasDocument: (document) => document["jmeter"] !== undefined,
   format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
   sources: () => [],
+  engine: () => (require("./runtime/engine.ts") as typeof import("./runtime/engine.ts")).createEngine,
+  summary: () => (require("./summary.ts") as typeof import("./summary.ts")).vuGroupsOf,
   findProgram: (named, env) =>
     (require("./runtime/find-jmeter.ts") as typeof import("./runtime/find-jmeter.ts")).findJmeter(named, env),
 };

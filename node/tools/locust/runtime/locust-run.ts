@@ -31,7 +31,7 @@ export class LocustRun implements ChildTest {
   readonly subject = "the locustfile";
   readonly processes: number;
   readonly command: Command;
-  readonly metered: Scenario;
+  readonly metered: readonly Scenario[];
   readonly onOutput: OnOutput | undefined;
   readonly shown: Workspace["shown"];
   readonly remove: Workspace["remove"];
@@ -54,7 +54,7 @@ export class LocustRun implements ChildTest {
     this.shown = shown;
     this.remove = remove;
     this.#schedule = new UserSchedule(plan);
-    this.metered = this.#schedule.metered;
+    this.metered = [this.#schedule.metered];
     this.command = pythonCommand({
       python: python.path,
       module: "worker",

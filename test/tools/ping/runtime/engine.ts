@@ -27,7 +27,7 @@ export const createEngine = (options) =>
     subject: "the ping file",
     processes: 1,
     command: { program: process.execPath, args: [join(import.meta.dirname, "child.ts")], cwd: ".", env: {} },
-    metered: scenario,
+    metered: [scenario],
     setup: () => ({ kind: "setup", url: targets[0] }),
     usersAt: () => ({ users: scenario.executor.vus }),
     recorderOf: (arena) => ({ record: (batch, interval) => record(arena, batch, interval) }),

@@ -1,0 +1,47 @@
+// Runs setup or teardown in a process of the test, and records what that process reports meanwhile.
+
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { type PhaseResult, withSetupText } from "../base/resources.ts";
+import { allocateArena, Arena } from "../recording/arena.ts";
+import { SeriesReader } from "../recording/series-reader.ts";
+import { shapeOf } from "../recording/shape.ts";
+import { cleanerOf } from "../threads/log.ts";
+import { failedPhase, type PhaseJob } from "../threads/phase.ts";
+import type { ChildTest, FromChild } from "./contract.ts";
+import type { Worker } from "./worker.ts";
+
+export class ChildPhase {
+  /** Never rejects. What the phase recorded is returned even if it failed. */
+  readonly result: Promise<PhaseResult>;
+  readonly #recorder: ReturnType<ChildTest["recorderOf"]>;
+  readonly #end = Promise.withResolvers<PhaseResult>();
+
+  constructor({ phase, plan, inputs }: PhaseJob, test: ChildTest, worker: Worker, signal: AbortSignal) {
+    const memory = allocateArena(shapeOf(plan));
+    this.#recorder = test.recorderOf(new Arena(shapeOf(plan), memory), phase);
+    const stop = (result: PhaseResult): void => {
+      worker.send({ kind: "cancel" });
+      this.#end.resolve(result);
+    };
+    const cancel = (): void => stop(failedPhase(`${phase} was stopped`));
+    const timeoutMs = phaseTimeoutMs(plan, phase)!;
+    const late = { ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s`), timedOut: true } as const;
+    const timer = setTimeout(stop, timeoutMs, late);
+    signal.addEventListener("abort", cancel);
+    void worker.process.ended.then((why) => this.#end.resolve(failedPhase(`${phase} crashed: ${why}`)));
+    worker.send({ kind: "phase", phase, data: withSetupText(inputs).setupData });
+    this.result = this.#end.promise.then((end) => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", cancel);
+      const reader = new SeriesReader();
+      reader.add(memory.series);
+      return { ...end, error: cleanerOf({})(test.shown(end.error)), series: reader.bounded(true) };
+    });
+  }
+
+  take(message: Extract<FromChild, { kind: "batch" | "phaseEnded" }>): void {
+    if (message.kind === "batch") this.#recorder.record(message, 0, Date.now());
+    else if (message.error !== null) this.#end.resolve(failedPhase(message.error));
+    else this.#end.resolve({ outcome: "passed", data: message.data, error: "", series: [] });
+  }
+}

@@ -1,0 +1,49 @@
+// Passes the core's orders on to a process that does counted work, and its reports back to the core. The process holds
+// the ranges itself, as a sandbox does, so that an iteration costs no message.
+
+import { type Lease, ownedShareAt } from "../../plan/schedule/lease.ts";
+import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
+import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import type { Stripe } from "../../plan/schedule/stripe.ts";
+import type { Worker } from "./worker.ts";
+
+export class ChildRanges {
+  /** Every share that this agent has had in the run, including those that assignments no longer list. */
+  #shares: readonly Segment[] = [];
+  #dealt: Stripe | null = null;
+  #sent: Assignment | null = null;
+  #latest: RangeReport | undefined;
+  #released: Range[] = [];
+
+  /** The process gets all rounds of the VUs that this agent owned at the start of the run. */
+  send(worker: Worker | null, assignment: Assignment, lease: Lease, nowMs: number): void {
+    const { startAtMs, segments, ranges } = assignment;
+    if (assignment === this.#sent) return;
+    this.#shares = mergeSegments(this.#shares, segments);
+    // If the lease had lapsed at the start, only its renewal tells whether other agents took over the share.
+    if (worker === null || nowMs < startAtMs || (this.#dealt === null && lease.untilMs < startAtMs)) return;
+    this.#dealt ??= ownedShareAt(lease, startAtMs) ? stripeAt(this.#shares, startAtMs) : { low: 0, width: 0 };
+    this.#sent = assignment;
+    worker.send({ kind: "ranges", ...ranges, dealt: this.#dealt });
+  }
+
+  take(report: RangeReport): void {
+    this.#latest = report;
+    this.#released = this.#released.concat(report.released);
+  }
+
+  /** A process that has crashed takes its ranges along. */
+  forget(): void {
+    this.#latest &&= { ...this.#latest, held: [], isIdle: false };
+  }
+
+  /** Returns true if the process is done, and no other agent can give it more. */
+  isDone({ ranges }: Assignment): boolean {
+    const { isIdle = false, applied = 0 } = this.#latest ?? {};
+    return isIdle && ranges?.isInSwarm !== true && (ranges?.orders.at(-1)?.sequence ?? 0) <= applied;
+  }
+
+  report(): RangeReport | undefined {
+    return this.#latest && { ...this.#latest, released: this.#released.splice(0) };
+  }
+}

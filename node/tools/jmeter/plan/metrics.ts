@@ -1,0 +1,8 @@
+// Names the series by which agents tell each other how far the thread groups have come. Both have the tag `scenario`.
+
+import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
+
+/** This counter has the threads that have stopped for good. */
+export const STOPPED_THREADS = `${INTERNAL_PREFIX}stopped_threads`;
+/** The minimum of this gauge is the time of the run at which the first agent started the group. */
+export const GROUP_START = `${INTERNAL_PREFIX}group_start`;

@@ -1,0 +1,164 @@
+// Records the batches of a JVM as series, like the requests of any other run.
+
+import type { Phase } from "../../../engine/base/resources.ts";
+import type { ChildBatch } from "../../../engine/child/contract.ts";
+import type { Arena } from "../../../engine/recording/arena.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { maskCredentials } from "../../../engine/session/masking.ts";
+import { DROP_REASONS, type DropReason } from "../../../metrics/results.ts";
+import { CHECKS, FAILURES, GROUP_DURATION, REFUSED_HOSTS, REQUESTS } from "../../../metrics/series/series.ts";
+import type { SeriesType } from "../../../metrics/series/series.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { GROUP_START, STOPPED_THREADS } from "../plan/metrics.ts";
+import type { GroupStarts } from "./group-starts.ts";
+
+/** `error` is JMeter's message for a sample that has failed, and `failure` that of its first failed assertion. */
+type SampleKey = readonly [
+  kind: "sample",
+  scenario: number,
+  label: string,
+  method: string,
+  code: string,
+  error: string | null,
+  failure: string | null,
+];
+
+/** This comes from java/loadswarm/Results.java. The scenario is -1 in setup and teardown. */
+interface Tally {
+  readonly key:
+    | SampleKey
+    | readonly [kind: "started" | "completed" | "interrupted" | "ended", scenario: number]
+    | readonly [kind: "dropped", scenario: number, reason: DropReason]
+    | readonly [kind: "died", scenario: number, reason: string]
+    | readonly [kind: "assertion", scenario: number, label: string, name: string]
+    | readonly [kind: "transaction", scenario: number, label: string, failure: string | null];
+  /** Says how often each value occurred: a time in ms, a number of dropped loops, or 1 for an assertion that held. */
+  readonly values: Readonly<Record<string, number>>;
+  readonly sent: number;
+  readonly received: number;
+}
+
+/** In place of a status, JMeter names the class of the exception. The first pattern that matches gives the kind. */
+const KINDS = [
+  ["status", /^\d+$/],
+  ["blocked", /Guard\$Refused/],
+  ["timeout", /Timeout/],
+  ["refused", /ConnectException/],
+  ["reset", /NoHttpResponse|SocketException|ConnectionClosed/],
+  ["dns", /UnknownHost/],
+  ["tls", /SSL/],
+] as const;
+
+type Tags = Record<string, string>;
+
+export class BatchRecorder {
+  readonly #arena: Arena;
+  readonly #plan: Plan;
+  readonly #part: Phase | GroupStarts;
+  readonly #shown: (text: string) => string;
+  /** The values that thresholds select keep their series however many labels the plan produces. */
+  readonly #selected: ReadonlySet<string>;
+  readonly #announced = new Set<number>();
+
+  constructor(arena: Arena, plan: Plan, part: Phase | GroupStarts, shown: (text: string) => string) {
+    this.#arena = arena;
+    this.#plan = plan;
+    this.#part = part;
+    this.#shown = shown;
+    this.#selected = new Set(plan.thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
+  }
+
+  record(batch: ChildBatch & { readonly tallies: readonly Tally[] }, interval: number, atMs: number): void {
+    const { series } = this.#arena;
+    for (const tally of batch.tallies) {
+      const recordOne = this.#recorderOf(tally, interval);
+      for (const [value, count] of Object.entries(tally.values)) for (let i = 0; i < count; i++) recordOne(+value);
+    }
+    for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", -1, {}, { host }), 1);
+    for (const [scenario, startMs] of typeof this.#part === "string" ? [] : this.#part.startsMs.entries()) {
+      if (startMs === null || this.#announced.has(scenario)) continue;
+      this.#announced.add(scenario);
+      series.set(this.#slot(GROUP_START, "gauge", scenario), startMs, atMs);
+    }
+  }
+
+  #recorderOf(tally: Tally, interval: number): (value: number) => void {
+    const { key } = tally;
+    const scenario = key[1];
+    const arena = this.#arena;
+    const { series } = arena;
+    const part = this.#part;
+    if (key[0] === "sample") return this.#samples(key, tally, interval);
+    if (key[0] === "assertion") {
+      const slot = this.#slot(CHECKS, "rate", scenario, {}, { name: key[2], check: key[3] });
+      return (value) => series.hit(slot, value === 1);
+    }
+    if (key[0] === "transaction") {
+      const slot = this.#slot(GROUP_DURATION, "trend", scenario, {}, { group: `::${key[2]}` });
+      const failure = key[3] === null ? null : this.#failure(scenario, "check", key[3], "0", { name: key[2] });
+      return (ms) => {
+        series.observe(slot, ms);
+        if (failure !== null) series.failure(failure);
+      };
+    }
+    // The loops of setup and teardown are no iterations of the run.
+    if (typeof part === "string" || scenario < 0) return () => {};
+    switch (key[0]) {
+      case "started":
+        return () => arena.started(scenario, interval, null);
+      case "completed":
+        return (ms) => arena.completed(scenario, ms);
+      case "interrupted":
+        return () => arena.interrupted(scenario);
+      case "dropped":
+        return (loops) => arena.dropped(scenario, interval, DROP_REASONS.indexOf(key[2]), loops);
+      case "died":
+        return () => series.failure(this.#failure(scenario, "test_fail", key[2], "0", {}));
+      case "ended":
+        return () => {
+          part.stoppedHere[scenario]!++;
+          series.add(this.#slot(STOPPED_THREADS, "counter", scenario), 1);
+        };
+    }
+  }
+
+  #samples(key: SampleKey, { sent, received }: Tally, interval: number): (ms: number) => void {
+    const [, scenario, name, method, code, error, failure] = key;
+    const { series } = this.#arena;
+    const status = /^\d{1,3}$/.test(code) ? code : "0";
+    const fixed = { protocol: "http", status, expected_response: String(error === null) };
+    const slot = this.#slot(REQUESTS, "requests", scenario, fixed, { name, method });
+    series.traffic(slot, Math.max(0, sent), Math.max(0, received));
+    const ownKind = KINDS.find(([, pattern]) => pattern.test(code))?.[0] ?? "other";
+    // An assertion also fails on a request that got no response, which is then the better reason.
+    const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
+    const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
+    const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });
+    return (ms) => {
+      this.#arena.requestEnded(interval, failed !== null);
+      series.request(slot, 0, 0);
+      series.timings(slot, ms, ms, -1);
+      if (failed !== null) series.failure(failed);
+    };
+  }
+
+  #failure(scenario: number, kind: string, text: string, status: string, texts: Tags): number {
+    const reason = maskCredentials(this.#shown(text), null);
+    return this.#slot(FAILURES, "failures", scenario, { status, kind }, { ...texts, reason });
+  }
+
+  #slot(metric: string, type: SeriesType, scenario: number, fixed: Tags = {}, texts: Tags = {}): number {
+    const name = this.#plan.scenarios[scenario]?.name;
+    const isInPhase = typeof this.#part === "string" && !("group" in texts);
+    const place = name !== undefined ? { scenario: name } : isInPhase ? { group: `::${this.#part as Phase}` } : {};
+    const own = Object.entries(texts).map(([tag, value]) => ({
+      name: tag,
+      value,
+      isReserved: this.#selected.has(`${tag}=${value}`),
+    }));
+    return this.#arena.series.intern(
+      seriesKey(metric, [...reservedTags({ ...(place as Tags), ...fixed }), ...own]),
+      type,
+    );
+  }
+}

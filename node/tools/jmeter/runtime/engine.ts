@@ -1,0 +1,76 @@
+// Makes the engine that runs JMeter plans, each in a JVM of its own.
+
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join, relative, resolve } from "node:path";
+import type { Summary } from "../../../core/summary-type.ts";
+import { networksOf } from "../../../engine/base/guard.ts";
+import { agentVariables, type RunInputs } from "../../../engine/base/resources.ts";
+import { ChildEngine } from "../../../engine/child/child-engine.ts";
+import type { ChildTest } from "../../../engine/child/contract.ts";
+import { copyOf } from "../../../engine/child/process.ts";
+import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { settingsOf } from "../plan/types.ts";
+import { BatchRecorder } from "./batches.ts";
+import { GroupStarts } from "./group-starts.ts";
+import { javaCommand, searchPathOf } from "./java.ts";
+
+/** A JVM gets only these of an agent's variables, because the others may hold its keys. */
+const PASSED_ON = ["PATH", "JAVA_HOME", "HEAP", "JVM_ARGS", "TMPDIR", "TZ"];
+
+export const createEngine: EngineFactory = (options) =>
+  new ChildEngine(options, (run, plan, inputs) => testOf(run, plan, inputs, options));
+
+function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineOptions): ChildTest {
+  const jmeter = options.programs?.["jmeter"];
+  if (jmeter === undefined) throw new Error("it has no JMeter");
+  const { file, args, layout, results, acceptsLocal, ...settings } = settingsOf(plan);
+  const own = jmeter.isLocal ? rootOfOriginals(plan) : null;
+  const { root, remove } =
+    own === null ? copyOf(inputs.files, settings.cwd, "loadswarm-jmeter-") : { root: own, remove() {} };
+  const cwd = join(root, settings.cwd);
+  const jars = settings.jars.map((jar) => join(root, jar));
+  const fresh = {
+    HOME: root,
+    LANG: "C.UTF-8",
+    ...Object.fromEntries(PASSED_ON.map((name) => [name, process.env[name]])),
+  };
+  const env = { ...(jmeter.isLocal ? process.env : fresh), ...settings.env, ...agentVariables(inputs) };
+  const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
+  const shown = (text: string): string => (own === null ? text.replaceAll(`${root}/`, "") : text);
+  return {
+    subject: "the JMeter plan",
+    processes: 1,
+    command: javaCommand({ home: jmeter.path, cwd, env, jars }, "loadswarm.Main"),
+    metered: starts.metered,
+    hasTeardown: layout.teardown,
+    setup: () => ({
+      file: join(root, file),
+      args: [...searchPathOf(cwd, jars), ...args],
+      root: own === null ? root : null,
+      guard: networksOf(options.guard),
+      seed: Math.round(inputs.publishedAtMs ?? 0),
+      layout,
+      results,
+      acceptsLocal,
+    }),
+    usersAt: (elapsedMs) => starts.at(elapsedMs),
+    recorderOf: (arena, phase) => new BatchRecorder(arena, plan, phase ?? starts, shown),
+    onMessage() {},
+    shown,
+    remove,
+  };
+}
+
+/** Returns the folder around the working directory that has the plan's file, or null, as for an upload. */
+function rootOfOriginals(plan: Plan): string | null {
+  const { file, cwd } = settingsOf(plan);
+  const root = resolve(relative(join("/", cwd), "/"));
+  try {
+    const hash = createHash("sha256").update(readFileSync(join(root, file)));
+    return join(root, cwd) === process.cwd() && hash.digest("hex") === plan.files![file]!.sha256 ? root : null;
+  } catch {
+    return null;
+  }
+}

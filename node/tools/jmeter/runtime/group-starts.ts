@@ -1,0 +1,82 @@
+// Decides when each thread group starts. In a serial plan that may be only once the whole swarm has ended the one before.
+
+import type { Summary } from "../../../core/summary-type.ts";
+import type { Plan, Scenario } from "../../../plan/types.ts";
+import { startsOf, timedScenario } from "../plan/scenarios.ts";
+import { settingsOf, type ThreadGroup } from "../plan/types.ts";
+
+/** Each agent asks the swarm at this interval, and in a large swarm so seldom that ten ask in a second. */
+const POLL_MS = 500;
+const POLL_MS_PER_AGENT = 100;
+/**
+ * A lost agent may never report that its threads have stopped. A group with counted loops then counts as over once no
+ * request has ended for this long. With less, a long pause would start the next group too early.
+ */
+const QUIET_MS = 30_000;
+
+export class GroupStarts {
+  /** A group is added when its start is known. */
+  readonly metered: Scenario[] = [];
+  /** The times count from the start of the run. */
+  readonly startsMs: (number | null)[];
+  /** The threads of each group that have stopped for good on this agent. */
+  readonly stoppedHere: number[];
+  readonly #plan: Plan;
+  readonly #groups: readonly ThreadGroup[];
+  readonly #gather: () => Promise<Summary | undefined>;
+  readonly #isOver: boolean[];
+  #swarm: Summary | undefined;
+  #pollAtMs = 0;
+  #progressAtMs = 0;
+
+  constructor(plan: Plan, gather: () => Promise<Summary | undefined>) {
+    const { layout } = settingsOf(plan);
+    this.#plan = plan;
+    this.#groups = layout.groups;
+    this.#gather = gather;
+    this.startsMs = startsOf(layout);
+    this.stoppedHere = layout.groups.map(() => 0);
+    this.#isOver = layout.groups.map(() => false);
+    for (const [i, startMs] of this.startsMs.entries()) if (startMs !== null) this.#start(i, startMs);
+  }
+
+  at(elapsedMs: number): { startsMs: (number | null)[]; isOver: boolean[] } {
+    for (const i of this.#groups.keys()) {
+      const knownMs = this.#swarm?.vuGroups?.[i]?.startedAtMs;
+      if (this.startsMs[i] === null && (knownMs !== undefined || this.#isOver[i - 1]))
+        this.#start(i, knownMs ?? Math.round(elapsedMs));
+      this.#isOver[i] ||= this.#hasEnded(i, elapsedMs);
+    }
+    // The throughput timers of the other groups take over the rate of a group that is over.
+    const isAwaited = this.#groups.some(({ loops, endsEarly }, i) => !this.#isOver[i] && (loops || endsEarly));
+    const isOpen = this.#isOver.filter((isOver) => !isOver).length > 1;
+    if (isOpen && (isAwaited || this.startsMs.includes(null)) && elapsedMs >= this.#pollAtMs)
+      void this.#poll(elapsedMs);
+    return { startsMs: [...this.startsMs], isOver: [...this.#isOver] };
+  }
+
+  #start(i: number, startMs: number): void {
+    const group = this.#groups[i]!;
+    this.startsMs[i] = startMs;
+    this.#progressAtMs = startMs;
+    if (group.loops === undefined) this.metered.push({ ...this.#plan.scenarios[i]!, ...timedScenario(group, startMs) });
+  }
+
+  #hasEnded(i: number, elapsedMs: number): boolean {
+    const { threads, curve, endMs } = this.#groups[i]!;
+    const startMs = this.startsMs[i] ?? null;
+    if (startMs === null) return false;
+    if (Math.max(this.stoppedHere[i]!, this.#swarm?.vuGroups?.[i]?.stoppedVus ?? 0) >= threads) return true;
+    if (endMs !== undefined && elapsedMs >= startMs + endMs) return true;
+    const quietMs = elapsedMs - Math.max(this.#progressAtMs, startMs + curve.at(-1)![0]);
+    return (this.#swarm?.agents.lost ?? 0) > 0 && quietMs > QUIET_MS;
+  }
+
+  async #poll(elapsedMs: number): Promise<void> {
+    this.#pollAtMs = Number.POSITIVE_INFINITY;
+    const swarm = (await this.#gather().catch(() => undefined)) ?? this.#swarm;
+    if (swarm?.requests.total !== this.#swarm?.requests.total) this.#progressAtMs = elapsedMs;
+    this.#swarm = swarm;
+    this.#pollAtMs = elapsedMs + Math.max(POLL_MS, POLL_MS_PER_AGENT * (swarm?.agents.reported ?? 0));
+  }
+}

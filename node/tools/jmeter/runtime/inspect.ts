@@ -1,0 +1,44 @@
+// Asks real JMeter what a plan holds. That evaluates the plan's variables, and so runs code of the user.
+
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { FromChild } from "../../../engine/child/contract.ts";
+import { MessageProcess } from "../../../engine/child/process.ts";
+import type { Layout } from "../plan/types.ts";
+import { javaCommand, type JavaOptions, searchPathOf } from "./java.ts";
+
+/** JMeter needs a few seconds of CPU time, and the plan's variables may run scripts. */
+const TIMEOUT_MS = 300_000;
+
+export interface Inspection {
+  readonly layout: Layout;
+  /** The domains of the HTTP samplers, as far as they are known before the run. */
+  readonly hosts: readonly string[];
+  /** The evaluated properties that name a file. `kind` is the class of the element, without its package. */
+  readonly files: readonly Readonly<Record<"element" | "kind" | "property" | "value", string>>[];
+  readonly variables: Readonly<Record<string, string>>;
+  /** Each sentence names something that works only if one process runs the whole plan. */
+  readonly local: readonly string[];
+  /** The results file begins and ends with these texts. */
+  readonly results: { readonly header: string; readonly footer: string };
+}
+
+type Response = (Inspection & { readonly kind: "inspected" }) | Extract<FromChild, { kind: "failed" }>;
+
+/** @throws LoadswarmError SCRIPT_FAILED or CONFIG_INVALID */
+export async function inspect(
+  options: JavaOptions & { readonly file: string; readonly args: readonly string[] },
+): Promise<Inspection> {
+  const { file, cwd, jars, env } = options;
+  const responses: Response[] = [];
+  // The optimising compiler would cost more than it saves in so short a time.
+  const quick = { ...env, JVM_ARGS: `-XX:TieredStopAtLevel=1 ${env["JVM_ARGS"] ?? ""}` };
+  const command = javaCommand({ ...options, env: quick }, "loadswarm.Main");
+  const job = new MessageProcess<Response>(command, undefined, (message) => void responses.push(message));
+  job.send({ kind: "inspect", file, args: [...searchPathOf(cwd, jars), ...options.args] });
+  const timer = setTimeout(() => void job.kill(`it took more than ${TIMEOUT_MS / 1000} s`), TIMEOUT_MS);
+  const why = await job.ended.finally(() => clearTimeout(timer));
+  const [response] = responses;
+  if (response?.kind === "inspected") return response;
+  const hint = "Check that the plan runs under JMeter 5.6 with Java 17, and see the manual's page on JMeter.";
+  throw new LoadswarmError("SCRIPT_FAILED", response?.message ?? `JMeter could not load the plan: ${why}`, hint);
+}

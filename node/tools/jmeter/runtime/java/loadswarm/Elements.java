@@ -1,0 +1,307 @@
+// Stands in for those elements of JMeter whose state all threads share, so that they count for the whole swarm.
+
+package loadswarm;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.text.DecimalFormat;
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.jmeter.config.CSVDataSet;
+import org.apache.jmeter.control.*;
+import org.apache.jmeter.engine.event.*;
+import org.apache.jmeter.engine.util.*;
+import org.apache.jmeter.functions.*;
+import org.apache.jmeter.modifiers.CounterConfig;
+import org.apache.jmeter.samplers.*;
+import org.apache.jmeter.save.CSVSaveService;
+import org.apache.jmeter.services.FileServer;
+import org.apache.jmeter.testbeans.TestBeanHelper;
+import org.apache.jmeter.testelement.*;
+import org.apache.jmeter.threads.*;
+import org.apache.jmeter.timers.ConstantThroughputTimer;
+import org.apache.jmeter.timers.Timer;
+import org.apache.jmeter.timers.poissonarrivals.*;
+import org.apache.jmeter.util.JMeterUtils;
+import org.apache.jorphan.util.*;
+
+@SuppressWarnings("serial")
+public final class Elements {
+  private record Table(String header, List<String[]> rows) {}
+
+  /** The data files that have been read. Setup may write one, so each phase reads them anew. */
+  static final Map<Object, Table> TABLES = new ConcurrentHashMap<>();
+
+  private Elements() {}
+
+  /** Returns what one thread gets in place of a node of the plan, which for most nodes is the node itself. */
+  static Object replace(Object node, User user) {
+    Sequence sequence = user.group.sequences.get(node);
+    if (sequence != null && node instanceof CSVDataSet csv) return new Rows((CSVDataSet) csv.clone(), sequence, user);
+    if (sequence != null && node instanceof CounterConfig counter) return new Counter(counter, sequence, user);
+    if (sequence != null && node instanceof ThroughputController own) return new Quota((TestElement) own.clone(), sequence, user);
+    if (user.group.scenario < 0) return node;
+    if (node instanceof PreciseThroughputTimer timer) return new PreciseTimer((PreciseThroughputTimer) timer.clone(), user);
+    boolean isForAllThreads = node instanceof ConstantThroughputTimer timer && timer.getCalcMode() > 0;
+    return isForAllThreads ? new ConstantTimer((ConstantThroughputTimer) ((TestElement) node).clone(), user) : node;
+  }
+
+  private static JMeterVariables variables() {
+    return JMeterContextService.getContext().getVariables();
+  }
+
+  /** Each thread has an instance of its own already. */
+  private abstract static class Own extends AbstractTestElement implements NoThreadClone {}
+
+  private static final class Rows extends Own implements LoopIterationListener {
+    private final CSVDataSet csv;
+    private final Sequence sequence;
+    private final User user;
+    private List<String[]> rows;
+    private String[] names;
+
+    Rows(CSVDataSet csv, Sequence sequence, User user) {
+      this.csv = csv;
+      this.sequence = sequence;
+      this.user = user;
+    }
+
+    @Override
+    public void iterationStart(LoopIterationEvent event) {
+      if (rows == null) open();
+      long number = sequence.take(user);
+      if (csv.getRecycle() && !rows.isEmpty()) number %= rows.size();
+      String[] values = number < rows.size() ? rows.get((int) number) : new String[0];
+      for (int i = 0; i < names.length && i < values.length; i++) variables().put(names[i].trim(), values[i]);
+      if (values.length > 0) return;
+      if (csv.getStopThread()) throw new JMeterStopThreadException("End of file: " + csv.getFilename());
+      for (String name : names) variables().put(name.trim(), JMeterUtils.getPropDefault("csvdataset.eofstring", "<EOF>"));
+    }
+
+    private void open() {
+      TestBeanHelper.prepare(csv);
+      String file = csv.getFilename().trim();
+      sequence.checkFile(file);
+      String delimiter = csv.getDelimiter().isEmpty() ? "," : csv.getDelimiter().equals("\\t") ? "\t" : csv.getDelimiter();
+      boolean hasNames = csv.getVariableNames() != null && !csv.getVariableNames().isEmpty();
+      boolean hasHeader = !hasNames || csv.isIgnoreFirstLine();
+      Object key = Arrays.asList(file, csv.getFileEncoding(), delimiter, csv.getQuotedData(), hasHeader);
+      Table table = TABLES.computeIfAbsent(key, unused -> read(file, delimiter, hasHeader));
+      rows = table.rows;
+      try {
+        names = hasNames ? JOrphanUtils.split(csv.getVariableNames(), ",") : CSVSaveService.csvSplitString(table.header, delimiter.charAt(0));
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
+    }
+
+    private Table read(String file, String delimiter, boolean hasHeader) {
+      FileServer server = FileServer.getFileServer();
+      String alias = UUID.randomUUID().toString();
+      Table table = new Table(server.reserveFile(file, csv.getFileEncoding(), alias, hasHeader), new ArrayList<>());
+      try {
+        if (csv.getQuotedData())
+          for (String[] row; (row = server.getParsedLine(alias, false, false, delimiter.charAt(0))).length > 0; ) table.rows.add(row);
+        else for (String line; (line = server.readLine(alias, false)) != null; ) table.rows.add(JOrphanUtils.split(line, delimiter, false));
+        server.closeFile(alias);
+      } catch (IOException error) {
+        throw new Main.Refusal(file + " cannot be read: " + error.getMessage());
+      }
+      return table;
+    }
+  }
+
+  private static final class Counter extends Own implements LoopIterationListener {
+    private final CounterConfig counter;
+    private final Sequence sequence;
+    private final User user;
+
+    Counter(CounterConfig counter, Sequence sequence, User user) {
+      this.counter = counter;
+      this.sequence = sequence;
+      this.user = user;
+    }
+
+    @Override
+    public void iterationStart(LoopIterationEvent event) {
+      long start = counter.getStart();
+      long end = counter.getEnd();
+      long step = counter.getIncrement();
+      long number = start > end ? 0 : sequence.take(user);
+      if (step > 0 && start <= end && end != Long.MAX_VALUE) number %= (end - start) / step + 1;
+      long value = start + number * step;
+      String text = Long.toString(value);
+      try {
+        if (!counter.getFormat().isEmpty()) text = new DecimalFormat(counter.getFormat()).format(value);
+      } catch (IllegalArgumentException invalid) {
+        // JMeter uses the plain number too.
+      }
+      variables().put(counter.getVarName(), text);
+    }
+  }
+
+  /** This is `__counter`. JMeter makes one for each place in the plan. */
+  public static final class CounterFunction extends IterationCounter {
+    /** Collects the instances of the element that is being compiled. */
+    static List<CounterFunction> created;
+    Sequence sequence;
+    private List<CompoundVariable> parameters;
+
+    public CounterFunction() {
+      if (created != null) created.add(this);
+    }
+
+    @Override
+    public void setParameters(Collection<CompoundVariable> given) throws InvalidVariableException {
+      super.setParameters(given);
+      parameters = List.copyOf(given);
+    }
+
+    boolean isPerThread() {
+      return Boolean.parseBoolean(parameters.get(0).execute());
+    }
+
+    @Override
+    public String execute(SampleResult previous, Sampler sampler) throws InvalidVariableException {
+      User user = User.CURRENT.get();
+      if (sequence == null || user == null) return super.execute(previous, sampler);
+      String value = Long.toString(sequence.take(user) + 1);
+      String name = parameters.size() > 1 ? parameters.get(1).execute().trim() : "";
+      if (!name.isEmpty()) variables().put(name, value);
+      return value;
+    }
+  }
+
+  /** This is the Throughput Controller. */
+  private static final class Quota extends GenericController implements NoThreadClone, LoopIterationListener {
+    private final TestElement settings;
+    private final Sequence sequence;
+    private final User user;
+    private boolean runs;
+    private boolean isSpent;
+
+    Quota(TestElement settings, Sequence sequence, User user) {
+      this.settings = settings;
+      this.sequence = sequence;
+      this.user = user;
+      setName(Script.written(settings.getProperty(TestElement.NAME)));
+    }
+
+    @Override
+    public void iterationStart(LoopIterationEvent event) {
+      if (isSpent) return;
+      long number = sequence.take(user);
+      if (settings.getPropertyAsInt("ThroughputController.style") == ThroughputController.BYNUMBER) {
+        runs = number < settings.getPropertyAsInt("ThroughputController.maxThroughput");
+        isSpent = !runs;
+      } else runs = runsAmong(number + 1) > runsAmong(number);
+    }
+
+    /** JMeter's rule rounds the percentage of the first `count` visits, with halves going down. */
+    private double runsAmong(long count) {
+      double percent = Math.min(100, settings.getPropertyAsFloat("ThroughputController.percentThroughput"));
+      return Math.ceil(percent * count / 100 - 0.5);
+    }
+
+    @Override
+    public Sampler next() {
+      return runs ? super.next() : null;
+    }
+
+    @Override
+    public boolean isDone() {
+      return isSpent || subControllersAndSamplers.isEmpty();
+    }
+  }
+
+  /** JMeter's own timer paces this process's threads, at their share of the rate. */
+  private static final class ConstantTimer extends Own implements Timer {
+    private final ConstantThroughputTimer total;
+    private final ConstantThroughputTimer own = new ConstantThroughputTimer();
+    private final User user;
+    private double carriedMs = Math.random();
+
+    ConstantTimer(ConstantThroughputTimer total, User user) {
+      this.total = total;
+      this.user = user;
+      own.setCalcMode(total.getCalcMode());
+    }
+
+    @Override
+    public long delay() {
+      var mode = ConstantThroughputTimer.Mode.values()[own.getCalcMode()];
+      boolean isForGroup = mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup
+          || mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup_Shared;
+      double intervalMs = 60_000 / (total.getThroughput() * user.group.worker.shareOf(isForGroup ? user.group : null));
+      // The shared modes round each interval to a millisecond, which would add up to another error on each agent.
+      if (mode.compareTo(ConstantThroughputTimer.Mode.AllActiveThreads_Shared) >= 0 && Double.isFinite(intervalMs)) {
+        carriedMs += intervalMs;
+        intervalMs = Math.floor(carriedMs);
+        carriedMs -= intervalMs;
+      }
+      own.setThroughput(60_000 / intervalMs);
+      return own.delay();
+    }
+  }
+
+  private static final class PreciseTimer extends Own implements Timer {
+    private final PreciseThroughputTimer timer;
+    private final User user;
+
+    PreciseTimer(PreciseThroughputTimer timer, User user) {
+      this.timer = timer;
+      this.user = user;
+    }
+
+    @Override
+    public long delay() {
+      TestBeanHelper.prepare(timer);
+      Group group = user.group;
+      synchronized (group) {
+        if (group.arrivals == null) group.arrivals = new Arrivals(group, timer);
+        double atMs = group.arrivals.next(timer.getThroughput() / timer.getThroughputPeriod());
+        if (atMs >= group.schedule.endsMs[user.number]) throw new JMeterStopThreadException();
+        return Math.max(0, Math.round(atMs - group.elapsedMs()));
+      }
+    }
+  }
+
+  /** All agents draw the same random arrivals for a group. They belong to the threads that run at their time, in turn. */
+  static final class Arrivals {
+    /** The threads that run are listed anew after this time of the group. */
+    private static final int LIST_EVERY_MS = 100;
+    private final Group group;
+    private final ConstantPoissonProcessGenerator events;
+    /** The generator asks this for its rate per second. */
+    private final PreciseThroughputTimer perSecond = new PreciseThroughputTimer();
+    private long count;
+    private long listed = -1;
+    private int[] active;
+
+    Arrivals(Group group, PreciseThroughputTimer timer) {
+      this.group = group;
+      Long seed = timer.getRandomSeed();
+      long shared = seed == null || seed == 0 ? 2 * (group.worker.seed + group.number) + 1 : seed;
+      events = new ConstantPoissonProcessGenerator(perSecond, timer.getBatchSize(), timer.getBatchThreadDelay(), timer, shared, false);
+    }
+
+    double next(double rate) {
+      perSecond.setThroughput(rate);
+      for (;;) {
+        int[] owned = group.owned;
+        // A thread that is about to move finishes its loop at its own part of the rate.
+        if (owned.length == 0) return group.elapsedMs() + 1000 * group.schedule.threads / rate;
+        double atMs = 1000 * events.next();
+        long number = count++;
+        if (atMs >= group.schedule.endMs) return atMs;
+        if (atMs < group.ownedSinceMs) continue;
+        if ((long) atMs / LIST_EVERY_MS != listed) {
+          listed = (long) atMs / LIST_EVERY_MS;
+          active = group.schedule.activeAt(listed * LIST_EVERY_MS);
+        }
+        int thread = active.length == 0 ? (int) (number % group.schedule.threads) : active[(int) (number % active.length)];
+        if (Arrays.binarySearch(owned, thread) >= 0) return atMs;
+      }
+    }
+  }
+}

@@ -1,0 +1,171 @@
+// Runs this process's part of one thread group. Only the main thread calls it, apart from what the timers ask.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
+import org.apache.jmeter.threads.AbstractThreadGroup;
+import org.apache.jmeter.threads.ThreadGroup;
+import org.apache.jorphan.collections.ListedHashTree;
+
+final class Group {
+  /** One turn starts threads for at most this long, so that reports and orders do not wait for thousands of them. */
+  private static final int MAX_TURN_MS = 50;
+  /** The share of a throughput timer follows the ramp at this interval. It costs a pass over all threads. */
+  private static final int COUNT_EVERY_MS = 100;
+
+  final AbstractThreadGroup element;
+  final ListedHashTree tree;
+  /** This number is part of the names of the threads. */
+  final int number;
+  final List<Pool> pools = new ArrayList<>();
+  final Map<Object, Sequence> sequences = new IdentityHashMap<>();
+  final Map<Integer, User> users = new ConcurrentHashMap<>();
+  Worker worker;
+  Schedule schedule;
+  /** The index of the scenario, or -1 for a group of setup or teardown. */
+  int scenario = -1;
+  boolean endsEarly;
+  /** This is null unless the group counts its loops in the swarm. */
+  Pool loops;
+  /** JMeter's elements and scripts see this as their group. The plug-ins' own count only threads that they started. */
+  ThreadGroup visible;
+  Elements.Arrivals arrivals;
+  volatile double startMs = Double.NaN;
+  volatile int[] owned = {};
+  /** The threads in `owned` have been this process's since this time of the group. */
+  volatile double ownedSinceMs;
+  /** These many threads are to run now, here and in the whole swarm. */
+  volatile int ownActive;
+  volatile int allActive;
+  /** True once all threads of the swarm have stopped. */
+  boolean isOver;
+  private JsonNode stripe;
+  private final BitSet stopped = new BitSet();
+  private double countedAtMs = Double.NEGATIVE_INFINITY;
+
+  Group(AbstractThreadGroup element, ListedHashTree tree, int number) {
+    this.element = element;
+    this.tree = tree;
+    this.number = number;
+  }
+
+  void becomeScenario(int index) {
+    scenario = index;
+    endsEarly = element.getOnErrorStopThread() || schedule.endMs == Schedule.NEVER;
+    if (schedule.loops > 0) loops = addPool((long) schedule.threads * schedule.loops);
+  }
+
+  Pool addPool(long total) {
+    pools.add(new Pool(schedule.threads, total));
+    return pools.get(pools.size() - 1);
+  }
+
+  /** Returns the `ThreadGroup` of plan/types.ts. */
+  Object describe(Schedule of) {
+    long count = pools.size() - (loops == null ? 0 : 1);
+    var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly", endsEarly, "sequences", count);
+    if (of.loops > 0) group.put("loops", of.loops);
+    if (of.endMs != Schedule.NEVER) group.put("endMs", of.endMs);
+    return group;
+  }
+
+  boolean hasBegun() {
+    return !Double.isNaN(startMs);
+  }
+
+  double elapsedMs() {
+    return Link.nowMs() - startMs;
+  }
+
+  /** JMeter evaluates the numbers of a group only now, when earlier groups may have set properties. */
+  void begin(double atMs) {
+    Schedule now = new Schedule(element);
+    if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
+    schedule = now;
+    visible = element instanceof ThreadGroup stock ? stock : new ThreadGroup();
+    if (visible != element) {
+      visible.setName(element.getName());
+      visible.setNumThreads(now.threads);
+    }
+    if (scenario < 0) owned = IntStream.range(0, now.threads).toArray();
+    org.apache.jmeter.threads.JMeterContextService.addTotalThreads(now.threads);
+    stopped.clear();
+    startMs = atMs;
+  }
+
+  Main.Refusal changed() {
+    return new Main.Refusal("the threads, loops or times of the thread group " + element.getName()
+        + " have changed since the plan was read, so they cannot be divided; pass the properties that they use with -J");
+  }
+
+  void own(JsonNode next) {
+    if (next.equals(stripe)) return;
+    if (stripe != null && hasBegun()) ownedSinceMs = elapsedMs();
+    stripe = next;
+    owned = IntStream.range(0, schedule.threads).filter(thread -> Ranges.owns(next, thread)).toArray();
+    countedAtMs = Double.NEGATIVE_INFINITY;
+    if (loops == null) for (User user : users.values()) if (!Ranges.owns(next, user.number)) user.dismiss();
+  }
+
+  /** A thread that has found no more rows may find some among those that have come from another agent. */
+  void revive(int thread) {
+    stopped.clear(thread);
+  }
+
+  /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
+  boolean turn(boolean mayStart) {
+    for (User user : users.values()) if (user.hasEnded) remove(user);
+    List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();
+    if (!hasBegun()) return loops == null || !candidates.isEmpty();
+    double nowMs = elapsedMs();
+    if (nowMs >= countedAtMs + COUNT_EVERY_MS) count(nowMs);
+    boolean hasMore = scenario >= 0 && loops == null && !endsEarly && nowMs < schedule.endMs;
+    for (int thread : candidates) {
+      if (users.containsKey(thread) || (loops == null && stopped.get(thread))) continue;
+      if (nowMs >= schedule.endsMs[thread]) {
+        if (loops != null) drop(thread, "max_duration");
+        continue;
+      }
+      if (schedule.startsMs[thread] >= schedule.endsMs[thread] && loops == null) continue;
+      hasMore = true;
+      if (!mayStart || nowMs < schedule.startsMs[thread] || elapsedMs() > nowMs + MAX_TURN_MS) continue;
+      User user = new User(this, thread);
+      users.put(thread, user);
+      user.thread.start();
+    }
+    return hasMore || !users.isEmpty();
+  }
+
+  /** Counts the loops that are left when the run ends. */
+  void dropAll() {
+    if (loops == null) return;
+    for (int thread : loops.held()) drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? "max_duration" : "stopped");
+  }
+
+  private void count(double nowMs) {
+    countedAtMs = nowMs;
+    ownActive = (int) Arrays.stream(owned).filter(thread -> schedule.isActive(thread, nowMs)).count();
+    allActive = schedule.activeAt(nowMs).length;
+  }
+
+  private void remove(User user) {
+    users.remove(user.number);
+    if (user.hasTakenLastLoop) worker.results.ended(scenario);
+    else if (user.hasMoved) return;
+    else if (loops != null) drop(user.number, "max_duration");
+    else if (!schedule.replacesThreads) {
+      stopped.set(user.number);
+      worker.results.ended(scenario);
+    }
+  }
+
+  private void drop(int thread, String reason) {
+    long[] rounds = loops.release(thread);
+    if (rounds[0] == rounds[1]) return;
+    worker.results.dropped(scenario, reason, rounds[1] - rounds[0]);
+    worker.results.ended(scenario);
+  }
+}

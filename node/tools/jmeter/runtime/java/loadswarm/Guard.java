@@ -1,0 +1,104 @@
+// Applies the agent's allow-list. Java asks the proxy selector before each connection of a socket or a URL, so the
+// check stands there. It catches mistakes, and clients that use NIO channels pass it by.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.*;
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
+
+final class Guard extends ProxySelector {
+  @SuppressWarnings("serial")
+  static final class Refused extends SecurityException {
+    Refused(String host) {
+      super(host + " is not allowed by --allow-target");
+    }
+  }
+
+  private record Network(byte[] address, int bits) {
+    boolean contains(InetAddress other) {
+      byte[] bytes = other.getAddress();
+      BigInteger difference = new BigInteger(1, address).xor(new BigInteger(1, bytes));
+      return bytes.length == address.length && difference.bitLength() <= 8 * bytes.length - bits;
+    }
+  }
+
+  /** The hosts that were refused since the last batch. */
+  static final Set<String> REFUSED = ConcurrentHashMap.newKeySet();
+  private static final Set<String> RESPONDED = ConcurrentHashMap.newKeySet();
+  /** This many hosts that have responded are remembered. Further ones are checked after each sample. */
+  private static final int MAX_REMEMBERED = 10_000;
+  private static Guard installed;
+  private final ProxySelector usual = ProxySelector.getDefault();
+  private final List<Network> allowed = new ArrayList<>();
+  private final List<Network> forbidden = new ArrayList<>();
+  private final Set<String> names = new HashSet<>();
+
+  static void install(JsonNode policy) throws UnknownHostException {
+    installed = new Guard();
+    for (JsonNode entry : policy.get("forbidden")) installed.forbidden.add(networkOf(entry.asText()));
+    for (JsonNode entry : policy.get("allow")) {
+      String text = entry.asText();
+      if (text.contains(":") || text.matches("[\\d./]+")) installed.allowed.add(networkOf(text));
+      else installed.names.add(plain(text));
+    }
+    ProxySelector.setDefault(installed);
+  }
+
+  /** A socket shows only the proxy, so the host of a request through one can be checked only once it has responded. */
+  static void checkResponded(String host) {
+    if (RESPONDED.contains(host)) return;
+    installed.check(host, true);
+    if (RESPONDED.size() < MAX_REMEMBERED) RESPONDED.add(host);
+  }
+
+  @Override
+  public List<Proxy> select(URI uri) {
+    // A name with an underscore is no host for the URI's parser.
+    check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""), false);
+    return usual.select(uri);
+  }
+
+  @Override
+  public void connectFailed(URI uri, SocketAddress address, IOException error) {
+    usual.connectFailed(uri, address, error);
+  }
+
+  private void check(String host, boolean hasResponded) {
+    boolean isListed = names.contains(plain(host));
+    List<InetAddress> addresses = resolve(host);
+    if (addresses.isEmpty() ? isListed || !hasResponded : addresses.stream().allMatch(one -> allows(one, isListed))) return;
+    REFUSED.add(host);
+    throw new Refused(host);
+  }
+
+  private boolean allows(InetAddress address, boolean isListed) {
+    if (forbidden.stream().anyMatch(network -> network.contains(address))) return false;
+    if (isListed || allowed.stream().anyMatch(network -> network.contains(address))) return true;
+    return names.stream().anyMatch(name -> resolve(name).contains(address));
+  }
+
+  /** Java caches its lookups, so these are the addresses that the client has got. */
+  private static List<InetAddress> resolve(String host) {
+    try {
+      return List.of(InetAddress.getAllByName(host));
+    } catch (UnknownHostException unknown) {
+      return List.of();
+    }
+  }
+
+  private static Network networkOf(String entry) throws UnknownHostException {
+    String[] parts = entry.split("/");
+    byte[] address = InetAddress.getByName(parts[0]).getAddress();
+    int bits = parts.length > 1 ? Integer.parseInt(parts[1]) : 8 * address.length;
+    // Java reads an IPv4-mapped address as IPv4.
+    return new Network(address, bits > 8 * address.length ? bits - 96 : bits);
+  }
+
+  private static String plain(String name) {
+    return name.toLowerCase(Locale.ROOT).replaceAll("\\.$", "");
+  }
+}

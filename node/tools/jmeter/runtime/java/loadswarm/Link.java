@@ -1,0 +1,68 @@
+// Exchanges lines of JSON with loadswarm, on the descriptors that engine/child/process.ts opens.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.*;
+import java.lang.reflect.Field;
+import java.nio.charset.StandardCharsets;
+import java.util.*;
+
+final class Link {
+  static final ObjectMapper JSON = new ObjectMapper();
+  private static final BufferedReader INPUT =
+      new BufferedReader(new InputStreamReader(new FileInputStream(descriptor(3)), StandardCharsets.UTF_8));
+  private static final OutputStream OUTPUT = new BufferedOutputStream(new FileOutputStream(descriptor(4)));
+
+  private Link() {}
+
+  /** Ends the JVM if the other side has gone, so that no load outlives its agent. */
+  static JsonNode read() {
+    try {
+      return JSON.readTree(Objects.requireNonNull(INPUT.readLine()));
+    } catch (IOException | NullPointerException closed) {
+      Runtime.getRuntime().halt(1);
+      return null;
+    }
+  }
+
+  static synchronized void send(Map<String, Object> message) {
+    try {
+      OUTPUT.write(JSON.writeValueAsBytes(message));
+      OUTPUT.write('\n');
+      OUTPUT.flush();
+    } catch (IOException closed) {
+      Runtime.getRuntime().halt(1);
+    }
+  }
+
+  /** Makes a JSON object from names and values in turn. */
+  static Map<String, Object> object(Object... entries) {
+    Map<String, Object> object = new LinkedHashMap<>();
+    for (int i = 0; i < entries.length; i += 2) object.put((String) entries[i], entries[i + 1]);
+    return object;
+  }
+
+  /** Ignores the difference between the types of numbers, which JSON does not keep. */
+  static boolean isSame(Object own, JsonNode other) {
+    return other.equals((a, b) -> a.asText().equals(b.asText()) ? 0 : 1, JSON.valueToTree(own));
+  }
+
+  static double nowMs() {
+    return System.nanoTime() / 1e6;
+  }
+
+  /** The descriptors are sockets, which cannot be opened by a path. */
+  private static FileDescriptor descriptor(int number) {
+    try {
+      FileDescriptor descriptor = new FileDescriptor();
+      Field field = FileDescriptor.class.getDeclaredField("fd");
+      field.setAccessible(true);
+      field.setInt(descriptor, number);
+      return descriptor;
+    } catch (ReflectiveOperationException error) {
+      throw new IllegalStateException(error);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+// Starts JMeter and loads a plan. It then describes the plan to a command, or runs it for an agent.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.*;
+import java.lang.reflect.Field;
+import java.util.*;
+import org.apache.commons.lang3.exception.ExceptionUtils;
+import org.apache.jmeter.JMeter;
+import org.apache.jmeter.NewDriver;
+import org.apache.jmeter.util.JMeterUtils;
+
+public final class Main {
+  /** Says why a plan cannot run, in words for the user. */
+  @SuppressWarnings("serial")
+  static final class Refusal extends RuntimeException {
+    Refusal(String message) {
+      super(message);
+    }
+  }
+
+  private Main() {}
+
+  public static void main(String[] unused) {
+    JsonNode setup = Link.read();
+    try {
+      startJmeter(setup.get("args"));
+      boolean isInspection = setup.get("kind").asText().equals("inspect");
+      if (!isInspection) Guard.install(setup.get("guard"));
+      Script script = new Script(new File(setup.get("file").asText()));
+      script.startScriptEngines();
+      if (isInspection) Link.send(script.describe());
+      else new Worker(script, setup).run();
+    } catch (Throwable error) {
+      Link.send(Link.object("kind", "failed", "message", reasonOf(error), "file", null, "line", null));
+    }
+    // Scripts and plug-ins may have left threads and shutdown hooks that never end.
+    Runtime.getRuntime().halt(0);
+  }
+
+  static String reasonOf(Throwable error) {
+    Throwable cause = Objects.requireNonNullElse(ExceptionUtils.getRootCause(error), error);
+    if (cause instanceof com.thoughtworks.xstream.mapper.CannotResolveClassException || cause instanceof ClassNotFoundException)
+      return "the plan needs the class " + cause.getMessage() + ", and no plug-in of this JMeter has it";
+    return cause instanceof Refusal ? cause.getMessage() : cause.toString();
+  }
+
+  /** With --version, JMeter applies its properties, proxy and class path, prints its logo and returns. */
+  private static void startJmeter(JsonNode flags) throws ReflectiveOperationException {
+    Field loader = NewDriver.class.getDeclaredField("loader");
+    loader.setAccessible(true);
+    Thread.currentThread().setContextClassLoader((ClassLoader) loader.get(null));
+    List<String> args = new ArrayList<>(List.of("--version"));
+    flags.forEach(flag -> args.add(flag.asText()));
+    System.setProperty(JMeter.JMETER_NON_GUI, "true");
+    JMeter jmeter = new JMeter();
+    PrintStream out = System.out;
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    System.setOut(new PrintStream(printed));
+    jmeter.start(args.toArray(new String[0]));
+    System.setOut(out);
+    if (JMeterUtils.getJMeterProperties() == null || JMeterUtils.getProperty("START.MS") == null)
+      throw new Refusal("JMeter refused its flags: " + printed.toString().lines().findFirst().orElse(""));
+    if (!JMeterUtils.getJMeterVersion().startsWith("5.6"))
+      throw new Refusal("this is JMeter " + JMeterUtils.getJMeterVersion() + ", and loadswarm needs 5.6");
+  }
+}

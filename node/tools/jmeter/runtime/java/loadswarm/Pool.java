@@ -1,0 +1,96 @@
+// Holds this agent's ranges of one pool. plan/schedule/pools.ts explains them, and range-table.ts is the counterpart.
+
+package loadswarm;
+
+import java.util.*;
+
+final class Pool {
+  static final long NONE_LEFT = -1;
+  static final long LIMITED = -2;
+  /** This is `MAX_SCRIPT_NUMBER`, at which the ranges of a sequence end. */
+  static final long SEQUENCE_LENGTH = 1L << 40;
+
+  final int threads;
+  private final long total;
+  private final long[] next;
+  private final long[] to;
+  /** The threads that have rounds left, beginning with the one whose next number is lowest. */
+  private final TreeSet<Integer> open;
+  private long limit = Long.MAX_VALUE;
+  private boolean isLimited;
+
+  Pool(int threads, long total) {
+    this.threads = threads;
+    this.total = total;
+    next = new long[threads];
+    to = new long[threads];
+    open = new TreeSet<>(Comparator.<Integer>comparingLong(thread -> next[thread]).thenComparingInt(thread -> thread));
+  }
+
+  synchronized void deal(int thread) {
+    add(thread, 0, (total - thread + threads - 1) / threads);
+  }
+
+  /** Returns false, and changes nothing, if the thread still has rounds here. */
+  synchronized boolean add(int thread, long from, long end) {
+    if (has(thread)) return false;
+    next[thread] = from;
+    to[thread] = end;
+    open.add(thread);
+    isLimited = false;
+    notifyAll();
+    return true;
+  }
+
+  /** Removes a thread, and returns the first of its rounds and their end. */
+  synchronized long[] release(int thread) {
+    long[] rounds = roundsOf(thread);
+    open.remove(thread);
+    to[thread] = next[thread];
+    return rounds;
+  }
+
+  synchronized long[] roundsOf(int thread) {
+    return new long[] {next[thread], to[thread]};
+  }
+
+  synchronized boolean has(int thread) {
+    return next[thread] < to[thread];
+  }
+
+  synchronized List<Integer> held() {
+    return new ArrayList<>(open);
+  }
+
+  /** Returns true if the limit was lowered. */
+  synchronized boolean setLimit(long round) {
+    boolean isLowered = round < limit;
+    isLimited &= round == limit;
+    limit = round;
+    notifyAll();
+    return isLowered;
+  }
+
+  synchronized boolean isLimited() {
+    return isLimited;
+  }
+
+  /** Returns the next number of one thread, NONE_LEFT or LIMITED. */
+  synchronized long take(int thread) {
+    if (!has(thread)) return NONE_LEFT;
+    if (next[thread] >= limit) {
+      if (!isLimited) Worker.reportSoon();
+      isLimited = true;
+      return LIMITED;
+    }
+    open.remove(thread);
+    long round = next[thread]++;
+    if (has(thread)) open.add(thread);
+    return thread + threads * round;
+  }
+
+  /** In a single process the numbers then count up, as they do in JMeter. */
+  synchronized long takeLowest() {
+    return open.isEmpty() ? NONE_LEFT : take(open.first());
+  }
+}

@@ -1,0 +1,157 @@
+// Adds up what the threads have done since the last batch, in the form of batches.ts.
+
+package loadswarm;
+
+import java.io.*;
+import java.nio.charset.StandardCharsets;
+import java.util.*;
+import org.apache.jmeter.assertions.AssertionResult;
+import org.apache.jmeter.control.TransactionController;
+import org.apache.jmeter.engine.util.NoThreadClone;
+import org.apache.jmeter.protocol.http.sampler.HTTPSampleResult;
+import org.apache.jmeter.samplers.*;
+import org.apache.jmeter.save.*;
+import org.apache.jmeter.testelement.AbstractTestElement;
+
+final class Results {
+  /** The lines of the results file are sent once they are this long, well below the limit of a letter. */
+  private static final int MAX_LINES_LENGTH = 1 << 20;
+  private static final int MAX_TEXT_LENGTH = 1024;
+
+  /** Counts how often each value has occurred. Times are whole milliseconds in JMeter, so they repeat. */
+  private static final class Tally {
+    final Map<Long, Integer> times = new HashMap<>();
+    long sent;
+    long received;
+  }
+
+  private final boolean writesFile;
+  private final StringWriter lines = new StringWriter();
+  private Map<List<Object>, Tally> tallies = new HashMap<>();
+
+  Results(boolean writesFile) {
+    this.writesFile = writesFile;
+  }
+
+  static Map<String, Object> startAndEndOfFile() {
+    SampleSaveConfiguration format = SampleSaveConfiguration.staticConfig();
+    String xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testResults version=\"" + SaveService.getVERSION() + "\">\n";
+    if (format.saveAsXml()) return Link.object("header", xml, "footer", "\n</testResults>\n");
+    return Link.object("header", format.saveFieldNames() ? CSVSaveService.printableFieldNamesToString(format) + "\n" : "", "footer", "");
+  }
+
+  void loopStarted(int scenario) {
+    add(0, "started", scenario);
+  }
+
+  /** The time is negative if the loop was interrupted. */
+  void loopEnded(int scenario, double ms) {
+    add(Math.round(ms), ms < 0 ? "interrupted" : "completed", scenario);
+  }
+
+  void dropped(int scenario, String reason, long loops) {
+    add(loops, "dropped", scenario, reason);
+  }
+
+  /** A thread has stopped for good. */
+  void ended(int scenario) {
+    add(0, "ended", scenario);
+  }
+
+  void died(int scenario, String reason) {
+    add(0, "died", scenario, reason);
+  }
+
+  synchronized List<Object> drain() {
+    sendLines();
+    List<Object> all = new ArrayList<>();
+    tallies.forEach((key, tally) -> all.add(Link.object("key", key, "values", tally.times, "sent", tally.sent, "received", tally.received)));
+    tallies = new HashMap<>();
+    return all;
+  }
+
+  private synchronized Tally add(long value, Object... key) {
+    Tally tally = tallies.computeIfAbsent(Arrays.asList(key), unused -> new Tally());
+    tally.times.merge(value, 1, Integer::sum);
+    return tally;
+  }
+
+  private void sendLines() {
+    if (lines.getBuffer().length() == 0) return;
+    String data = Base64.getEncoder().encodeToString(lines.toString().getBytes(StandardCharsets.UTF_8));
+    lines.getBuffer().setLength(0);
+    Link.send(Link.object("kind", "post", "data", data, "isUrgent", true));
+  }
+
+  /** A transaction is no request. If it is a parent, only it knows of the samples in it. */
+  private synchronized void record(int scenario, SampleResult result) {
+    String label = clipped(result.getSampleLabel());
+    String failure = null;
+    for (AssertionResult assertion : result.getAssertionResults()) {
+      boolean hasFailed = assertion.isFailure() || assertion.isError();
+      add(hasFailed ? 0 : 1, "assertion", scenario, label, clipped(assertion.getName()));
+      if (hasFailed && failure == null) failure = clipped(assertion.getFailureMessage());
+    }
+    if (TransactionController.isFromTransactionController(result)) {
+      add(result.getTime(), "transaction", scenario, label, failure);
+      for (SampleResult part : result.getSubResults()) record(scenario, part);
+      return;
+    }
+    String method = result instanceof HTTPSampleResult http ? http.getHTTPMethod() : null;
+    String error = result.isSuccessful() ? null : clipped(result.getResponseMessage());
+    Tally tally = add(result.getTime(), "sample", scenario, label, clipped(method), clipped(result.getResponseCode()), error, failure);
+    tally.sent += result.getSentBytes();
+    tally.received += result.getBytesAsLong();
+  }
+
+  private void write(SampleEvent event) throws IOException {
+    SampleSaveConfiguration format = SampleSaveConfiguration.staticConfig();
+    event.getResult().setSaveConfig(format);
+    StringWriter text = new StringWriter();
+    if (format.saveAsXml()) SaveService.saveSampleResult(event, text);
+    else CSVSaveService.saveSampleResult(event, new PrintWriter(text));
+    synchronized (this) {
+      lines.append(text.getBuffer());
+      if (lines.getBuffer().length() > MAX_LINES_LENGTH) sendLines();
+    }
+  }
+
+  private static String clipped(String text) {
+    return text == null ? "" : text.length() > MAX_TEXT_LENGTH ? text.substring(0, MAX_TEXT_LENGTH) : text;
+  }
+
+  @SuppressWarnings("serial")
+  final class Listener extends AbstractTestElement implements SampleListener, NoThreadClone {
+    private final Group group;
+
+    Listener(Group group) {
+      this.group = group;
+    }
+
+    @Override
+    public void sampleOccurred(SampleEvent event) {
+      SampleResult result = event.getResult();
+      record(group.scenario, result);
+      try {
+        if (writesFile && group.scenario >= 0) {
+          // JMeter's report draws the number of threads from these two.
+          result.setGroupThreads((int) Math.round(result.getGroupThreads() / group.worker.shareOf(group)));
+          result.setAllThreads((int) Math.round(result.getAllThreads() / group.worker.shareOf(null)));
+        }
+        if (writesFile) write(event);
+        if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0 && result.getHeadersSize() > 0)
+          Guard.checkResponded(result.getURL().getHost());
+      } catch (IOException error) {
+        group.worker.died(group, error);
+      } catch (Guard.Refused refused) {
+        Link.send(Link.object("kind", "abort", "reason", refused.getMessage()));
+      }
+    }
+
+    @Override
+    public void sampleStarted(SampleEvent event) {}
+
+    @Override
+    public void sampleStopped(SampleEvent event) {}
+  }
+}

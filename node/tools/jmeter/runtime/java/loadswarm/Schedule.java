@@ -1,0 +1,151 @@
+// Says when each thread of a group starts and stops, as JMeter or the group's plug-in would have it.
+
+package loadswarm;
+
+import java.lang.reflect.Method;
+import java.util.*;
+import java.util.stream.IntStream;
+import org.apache.jmeter.control.LoopController;
+import org.apache.jmeter.testelement.TestStateListener;
+import org.apache.jmeter.threads.*;
+import org.apache.jmeter.threads.ThreadGroup;
+import org.apache.jorphan.collections.ListedHashTree;
+
+final class Schedule {
+  static final long NEVER = Long.MAX_VALUE;
+  private static final Set<Class<?>> STOCK = Set.of(ThreadGroup.class, SetupThreadGroup.class, PostThreadGroup.class);
+  private static final String CONCURRENCY = "com.blazemeter.jmeter.threads.concurrency.ConcurrencyThreadGroup";
+  private static final Set<String> SELF_SCHEDULING =
+      Set.of("kg.apc.jmeter.threads.UltimateThreadGroup", "kg.apc.jmeter.threads.SteppingThreadGroup");
+  /** This is the limit of plan/format.ts, which must hold before the arrays are made. */
+  private static final int MAX_THREADS = 1_000_000;
+
+  final int threads;
+  /** This is negative if the threads loop until their time is over. */
+  final int loops;
+  final long[] startsMs;
+  final long[] endsMs;
+  final long endMs;
+  /** True if the group starts a new thread for one that stops. */
+  final boolean replacesThreads;
+  private final AbstractThreadGroup group;
+
+  Schedule(AbstractThreadGroup group) {
+    this.group = group;
+    String kind = group.getClass().getName();
+    replacesThreads = kind.equals(CONCURRENCY);
+    if (!STOCK.contains(group.getClass()) && !replacesThreads && !SELF_SCHEDULING.contains(kind))
+      throw refusal("it is of the kind " + group.getClass().getSimpleName());
+    if (replacesThreads && Script.written(group.getProperty("TargetLevel")).contains("__tstFeedback"))
+      throw refusal("its number of threads follows the feedback of a timer");
+    loops = replacesThreads ? -1 : loopsOf((LoopController) group.getSamplerController().clone());
+    threads = loops == 0 ? 0 : Math.max(0, group.getNumThreads());
+    if (threads > MAX_THREADS) throw refusal("it has more than " + MAX_THREADS + " threads");
+    startsMs = new long[threads];
+    endsMs = new long[threads];
+    try {
+      if (group instanceof ThreadGroup stock) scheduleStock(stock);
+      else if (replacesThreads) scheduleConcurrency();
+      else askPlugIn();
+    } catch (ReflectiveOperationException error) {
+      throw refusal(Main.reasonOf(error));
+    }
+    endMs = Arrays.stream(endsMs).max().orElse(0);
+  }
+
+  boolean isActive(int thread, double atMs) {
+    return startsMs[thread] <= atMs && atMs < endsMs[thread];
+  }
+
+  int[] activeAt(double atMs) {
+    return IntStream.range(0, threads).filter(thread -> isActive(thread, atMs)).toArray();
+  }
+
+  /** Returns pairs of a time and a number of threads, between which the number is about linear. */
+  List<long[]> curve() {
+    TreeMap<Long, Integer> changes = new TreeMap<>();
+    for (int thread = 0; thread < threads; thread++) {
+      if (startsMs[thread] >= endsMs[thread]) continue;
+      changes.merge(startsMs[thread], 1, Integer::sum);
+      changes.merge(endsMs[thread], -1, Integer::sum);
+    }
+    List<long[]> points = new ArrayList<>();
+    long[] last = null;
+    for (var change : changes.headMap(endMs).entrySet()) {
+      long atMs = change.getKey();
+      if (last != null && atMs - 1 > last[0]) points.add(new long[] {atMs - 1, last[1]});
+      last = new long[] {atMs, (last == null ? 0 : last[1]) + change.getValue()};
+      points.add(last);
+    }
+    return simplified(points);
+  }
+
+  /** This is the algorithm of Ramer, Douglas and Peucker. It keeps the curve within one thread or 2 %. */
+  private List<long[]> simplified(List<long[]> points) {
+    if (points.size() < 3) return points;
+    long[] first = points.get(0);
+    long[] last = points.get(points.size() - 1);
+    double slope = (double) (last[1] - first[1]) / (last[0] - first[0]);
+    double largest = Math.max(1, threads / 50.0);
+    int farthest = 0;
+    for (int i = 1; i < points.size() - 1; i++) {
+      double distance = Math.abs(points.get(i)[1] - first[1] - slope * (points.get(i)[0] - first[0]));
+      if (distance > largest) farthest = i;
+      largest = Math.max(largest, distance);
+    }
+    if (farthest == 0) return List.of(first, last);
+    List<long[]> kept = new ArrayList<>(simplified(points.subList(0, farthest + 1)));
+    kept.remove(kept.size() - 1);
+    kept.addAll(simplified(points.subList(farthest, points.size())));
+    return kept;
+  }
+
+  private static int loopsOf(LoopController controller) {
+    int loops = controller.getLoops();
+    return loops > 0 && controller.get(controller.getSchema().getContinueForever()) ? -1 : loops;
+  }
+
+  private void scheduleStock(ThreadGroup stock) {
+    boolean isTimed = stock.getScheduler();
+    long delayMs = isTimed ? 1000 * stock.getDelay() : 0;
+    long durationMs = 1000 * stock.getDuration();
+    if (isTimed && threads > 0 && (delayMs < 0 || durationMs <= 0))
+      throw new Main.Refusal("the thread group " + group.getName() + " has a scheduler, but no valid delay and duration");
+    double rampMs = 1000.0 * Math.max(0, stock.getRampUp());
+    Arrays.setAll(startsMs, thread -> delayMs + Math.round(thread * rampMs / threads));
+    Arrays.fill(endsMs, isTimed ? delayMs + durationMs : NEVER);
+  }
+
+  private void scheduleConcurrency() throws ReflectiveOperationException {
+    if (number("getIterationsLimitAsLong") > 0) throw refusal("it has a limit of iterations");
+    double rampMs = 1000.0 * number("getRampUpSeconds");
+    long steps = number("getStepsAsLong");
+    for (int thread = 0; thread < threads; thread++) {
+      // The plug-in rounds its level, so a thread starts when half of it is due.
+      double part = (thread + 0.5) / threads;
+      startsMs[thread] = Math.round(rampMs * (steps > 0 ? (Math.ceil(part * steps) - 1) / steps : part));
+    }
+    Arrays.fill(endsMs, Math.round(rampMs) + 1000 * number("getHoldSeconds"));
+  }
+
+  private long number(String getter) throws ReflectiveOperationException {
+    return (Long) group.getClass().getMethod(getter).invoke(group);
+  }
+
+  private void askPlugIn() throws ReflectiveOperationException {
+    if (group instanceof TestStateListener listener) listener.testStarted();
+    Method schedule = group.getClass().getDeclaredMethod("scheduleThread", JMeterThread.class, long.class);
+    schedule.setAccessible(true);
+    JMeterThread probe = new JMeterThread(new ListedHashTree(new LoopController()), null, null);
+    for (int thread = 0; thread < threads; thread++) {
+      probe.setThreadNum(thread);
+      schedule.invoke(group, probe, 0L);
+      startsMs[thread] = probe.getStartTime();
+      endsMs[thread] = probe.getEndTime();
+    }
+  }
+
+  private Main.Refusal refusal(String why) {
+    return new Main.Refusal("the thread group " + group.getName() + " cannot be divided among agents, because " + why);
+  }
+}

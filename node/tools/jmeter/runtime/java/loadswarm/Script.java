@@ -1,0 +1,241 @@
+// Loads a plan as JMeter does, and finds its thread groups and what their threads share.
+
+package loadswarm;
+
+import java.io.File;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.util.*;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.apache.jmeter.JMeter;
+import org.apache.jmeter.config.*;
+import org.apache.jmeter.control.*;
+import org.apache.jmeter.engine.*;
+import org.apache.jmeter.engine.util.CompoundVariable;
+import org.apache.jmeter.gui.tree.*;
+import org.apache.jmeter.modifiers.CounterConfig;
+import org.apache.jmeter.reporters.*;
+import org.apache.jmeter.sampler.TestAction;
+import org.apache.jmeter.samplers.SampleEvent;
+import org.apache.jmeter.save.SaveService;
+import org.apache.jmeter.services.FileServer;
+import org.apache.jmeter.testelement.*;
+import org.apache.jmeter.testelement.property.*;
+import org.apache.jmeter.threads.*;
+import org.apache.jmeter.util.JSR223TestElement;
+import org.apache.jorphan.collections.*;
+
+final class Script {
+  /** Any function but these two may give another value each time, and may have an effect. */
+  private static final Pattern VARYING = Pattern.compile("\\$\\{__(?!P\\(|property\\()");
+  private static final Pattern FILE_PROPERTY = Pattern.compile("(?i).*file(name)?|File\\.path");
+
+  final HashTree tree;
+  final boolean isSerial;
+  final List<Group> setup = new ArrayList<>();
+  /** In a serial plan, the single threads that come first run with setup, so that their properties reach all agents. */
+  final List<Group> leading = new ArrayList<>();
+  final List<Group> load = new ArrayList<>();
+  /** These groups have no threads, unless a property of setup changes that. */
+  final List<Group> empty = new ArrayList<>();
+  final List<Group> teardown = new ArrayList<>();
+  final Map<Object, Sequence> sequences = new LinkedHashMap<>();
+  final Set<String> hosts = new LinkedHashSet<>();
+  private final Map<Object, List<Elements.CounterFunction>> counterFunctions = new IdentityHashMap<>();
+  private final Map<Object, Integer> ids = new IdentityHashMap<>();
+  private final Set<String> languages = new TreeSet<>();
+  private boolean hasVaryingVariables;
+
+  Script(File file) throws IOException, ReflectiveOperationException, org.apache.jmeter.exceptions.IllegalUserActionException {
+    FileServer.getFileServer().setBaseForScript(file);
+    HashTree written = SaveService.loadTree(file);
+    @SuppressWarnings("deprecation")
+    JMeterTreeModel model = new JMeterTreeModel(new Object());
+    JMeterTreeNode root = (JMeterTreeNode) model.getRoot();
+    model.addSubTree(written, root);
+    for (var controller : search(written, ReplaceableController.class)) controller.resolveReplacementSubTree(root);
+    tree = JMeter.convertSubTree(written, true);
+    if (tree.isEmpty() || !(tree.getArray()[0] instanceof TestPlan plan)) throw new Main.Refusal("the file has no enabled test plan");
+    compile();
+    isSerial = plan.isSerialized();
+    findGroups(plan);
+    for (List<Group> groups : List.of(setup, leading, load, teardown))
+      for (Group group : groups) scan(group, group.tree.getTree(group.element), true);
+    for (Sequence sequence : sequences.values()) sequence.divide(load);
+    // This pool is explained in plan/scenarios.ts.
+    for (Group group : load) if (group.pools.isEmpty() && group.endsEarly) group.addPool(Pool.SEQUENCE_LENGTH);
+  }
+
+  /** The elements of the plan itself also stand in each group, and are listed once. */
+  static <T> Collection<T> search(HashTree tree, Class<T> kind) {
+    SearchByClass<T> search = new SearchByClass<>(kind);
+    tree.traverse(search);
+    Set<T> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+    return search.getSearchResults().stream().filter(seen::add).toList();
+  }
+
+  /** Returns the text of a property without calling its functions. */
+  static String written(JMeterProperty property) {
+    return property.getObjectValue() instanceof CompoundVariable text ? text.getRawParameters() : property.getStringValue();
+  }
+
+  /** An engine takes seconds to start, and Groovy does not start at all on a Java that is too new for it. */
+  void startScriptEngines() {
+    for (String language : languages) {
+      try {
+        var engine = JSR223TestElement.getInstance().getEngineByName(language);
+        if (engine == null) throw new Main.Refusal("there is no engine of that name");
+        if (language.equals("groovy")) engine.eval("new StringBuilder().append(1).toString().each { it }");
+      } catch (Exception | Error error) {
+        throw new Main.Refusal("scripts in " + language + " cannot run on this Java " + Runtime.version().feature()
+            + ", and JMeter 5.6 works with Java 17: " + Main.reasonOf(error));
+      }
+    }
+  }
+
+  Map<String, Object> layout() {
+    boolean hasSetup = hasVaryingVariables || !setup.isEmpty() || !leading.isEmpty();
+    List<Object> groups = load.stream().map(group -> group.describe(group.schedule)).toList();
+    return Link.object("serial", isSerial, "setup", hasSetup, "teardown", !teardown.isEmpty(), "groups", groups);
+  }
+
+  /** Returns the `Inspection` of inspect.ts. */
+  Map<String, Object> describe() {
+    List<Object> files = new ArrayList<>();
+    for (TestElement element : search(tree, TestElement.class))
+      if (!(element instanceof ResultCollector || element instanceof ResultSaver || element instanceof AbstractThreadGroup))
+        listFiles(element, element.propertyIterator(), files);
+    List<String> local = new ArrayList<>();
+    for (Sequence one : sequences.values()) {
+      boolean isOpenEnded = load.stream().anyMatch(group -> one.uses.containsKey(group) && !one.isKnownFor(group));
+      if (one.singleUseFile != null && !one.isPerThread && isOpenEnded && teardown.stream().anyMatch(one.uses::containsKey))
+        local.add("a tearDown group continues in " + one.singleUseFile + " where the load has stopped");
+    }
+    return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables", variables(),
+        "local", local, "results", Results.startAndEndOfFile());
+  }
+
+  /** Returns the user-defined variables, with which every thread starts. */
+  static Map<String, String> variables() {
+    Map<String, String> texts = new TreeMap<>();
+    for (var entry : JMeterContextService.getContext().getVariables().entrySet())
+      if (entry.getValue() instanceof String text) texts.put(entry.getKey(), text);
+    return texts;
+  }
+
+  @SuppressWarnings("unchecked")
+  private void compile() throws ReflectiveOperationException {
+    Field functions = CompoundVariable.class.getDeclaredField("functions");
+    functions.setAccessible(true);
+    ((Map<String, Class<?>>) functions.get(null)).put("__counter", Elements.CounterFunction.class);
+    SampleEvent.initSampleVariables();
+    JMeterContextService.startTest();
+    tree.traverse(new PreCompiler() {
+      @Override
+      public void addNode(Object node, HashTree subTree) {
+        Arguments variables = node instanceof TestPlan plan ? plan.getArguments() : node instanceof Arguments own ? own : null;
+        if (variables != null) hasVaryingVariables |= VARYING.matcher(variables.getArgumentsAsMap().toString()).find();
+        Elements.CounterFunction.created = new ArrayList<>();
+        super.addNode(node, subTree);
+        counterFunctions.put(node, Elements.CounterFunction.created);
+        Elements.CounterFunction.created = null;
+      }
+    });
+    tree.traverse(new TurnElementsOn());
+  }
+
+  private void findGroups(TestPlan plan) {
+    List<Object> shared = new ArrayList<>(tree.list(plan));
+    shared.removeIf(node -> node instanceof AbstractThreadGroup || !(node instanceof TestElement));
+    SearchByClass<AbstractThreadGroup> search = new SearchByClass<>(AbstractThreadGroup.class);
+    tree.traverse(search);
+    for (AbstractThreadGroup element : search.getSearchResults()) {
+      ListedHashTree own = (ListedHashTree) search.getSubTree(element);
+      own.add(element, shared);
+      List<Group> groups = element instanceof SetupThreadGroup ? setup : element instanceof PostThreadGroup ? teardown : load;
+      groups.add(new Group(element, own, groups.size() + 1));
+    }
+    for (Group group : load) group.schedule = new Schedule(group.element);
+    load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
+    load.removeAll(empty);
+    if (load.isEmpty()) throw new Main.Refusal("the plan has no enabled thread group with threads and loops, besides setUp and tearDown");
+    if (isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
+      while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0) leading.add(load.remove(0));
+    for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
+  }
+
+  /** Elements that count do so whenever their nearest controller begins, which is once a loop if that is the group. */
+  private void scan(Group group, HashTree parent, boolean isOncePerLoop) {
+    for (Object node : parent.list()) {
+      if (!(node instanceof TestElement element)) continue;
+      Sequence sequence = sequenceOf(group, element);
+      if (sequence != null) {
+        sequence.isUsedBy(group, isOncePerLoop);
+        group.sequences.put(element, sequence);
+      }
+      for (var function : counterFunctions.getOrDefault(element, List.of())) {
+        function.sequence = sequence(function, function.isPerThread());
+        function.sequence.isUsedBy(group, false);
+      }
+      group.endsEarly |= element instanceof ResultAction
+          || (element instanceof TestAction action && Set.of(TestAction.STOP, TestAction.STOP_NOW).contains(action.getAction()));
+      if (element instanceof JSR223TestElement) noteLanguage(element.getPropertyAsString("scriptLanguage"));
+      if (element instanceof IncludeController include && parent.getTree(node).isEmpty() && !include.getIncludePath().isBlank())
+        throw new Main.Refusal("the fragment " + include.getIncludePath() + " is missing, empty or cannot be loaded");
+      JMeterProperty domain = element.getProperty("HTTPSampler.domain");
+      // A property that is not set gives 1, and setup may set it later.
+      if (!VARYING.matcher(written(domain)).find() && domain.getStringValue().trim().matches("(?!\\d+$)[^${}\\s]+"))
+        hosts.add(domain.getStringValue().trim());
+      scan(group, parent.getTree(node), isOncePerLoop && !(element instanceof Controller));
+    }
+  }
+
+  private void noteLanguage(String language) {
+    languages.add(language.isEmpty() ? "groovy" : language);
+  }
+
+  private Sequence sequenceOf(Group group, TestElement element) {
+    Supplier<Integer> id = () -> ids.computeIfAbsent(element, unused -> ids.size());
+    if (element.getClass() == CSVDataSet.class) return rowsOf(group, element);
+    if (element.getClass() == CounterConfig.class) {
+      CounterConfig counter = (CounterConfig) element;
+      return counter.isPerUser() && counter.isResetOnThreadGroupIteration() ? null : sequence(id.get(), counter.isPerUser());
+    }
+    if (element.getClass() != ThroughputController.class) return null;
+    ThroughputController controller = (ThroughputController) element;
+    boolean isByNumber = controller.getStyle() == ThroughputController.BYNUMBER;
+    // A percentage holds in each process by itself. Only a counted total needs more.
+    boolean isCounted = !controller.isPerThread() && load.contains(group) && group.schedule.loops > 0;
+    return isByNumber || isCounted ? sequence(id.get(), controller.isPerThread()) : null;
+  }
+
+  private Sequence rowsOf(Group group, TestElement csv) {
+    String text = written(csv.getProperty("filename"));
+    String mode = csv.getPropertyAsString("shareMode");
+    boolean isPerThread = mode.equals("shareMode.thread") || text.matches("(?is).*thread(Num|Name).*");
+    boolean isPerGroup = mode.equals("shareMode.group") || text.contains("__threadGroupName");
+    String name = isPerThread && VARYING.matcher(text).find() ? text : csv.getPropertyAsString("filename").trim();
+    boolean exists = new File(name).exists() || new File(FileServer.getFileServer().getBaseDir(), name).exists();
+    Object scope = isPerGroup ? group : mode.isEmpty() ? "shareMode.all" : mode;
+    Sequence rows = sequence(List.of(exists ? name : text, scope, isPerThread), isPerThread);
+    if (csv.getPropertyAsBoolean("recycle", true)) return rows;
+    rows.singleUseFile = name;
+    group.endsEarly |= csv.getPropertyAsBoolean("stopThread");
+    return rows;
+  }
+
+  private Sequence sequence(Object key, boolean isPerThread) {
+    return sequences.computeIfAbsent(key, unused -> new Sequence(isPerThread));
+  }
+
+  private static void listFiles(TestElement element, PropertyIterator properties, List<Object> files) {
+    while (properties.hasNext()) {
+      JMeterProperty property = properties.next();
+      if (property instanceof MultiProperty nested) listFiles(element, nested.iterator(), files);
+      else if (FILE_PROPERTY.matcher(property.getName()).matches() && !(property instanceof BooleanProperty) && !written(property).isBlank())
+        files.add(Link.object("element", element.getName(), "kind", element.getClass().getSimpleName(),
+            "property", property.getName(), "value", property.getStringValue()));
+    }
+  }
+}

@@ -1,0 +1,83 @@
+// Carries what setup has left behind to the other agents: properties, user-defined variables and the rows that it has used.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.*;
+import java.util.*;
+import org.apache.jmeter.threads.JMeterContextService;
+import org.apache.jmeter.util.JMeterUtils;
+
+final class SetupData {
+  /** This stands for the folder of the run's files, which each agent has in another place. */
+  private static final String ROOT = "\0root";
+
+  private final String author = UUID.randomUUID().toString();
+  private final Script script;
+  private final String root;
+  private final boolean acceptsLocal;
+  private final List<Properties> stores = List.of(JMeterUtils.getJMeterProperties(), System.getProperties());
+  private final List<Map<Object, Object>> before = stores.stream().<Map<Object, Object>>map(HashMap::new).toList();
+  private boolean isApplied;
+
+  SetupData(Script script, JsonNode settings) {
+    this.script = script;
+    root = settings.get("root").asText(ROOT);
+    acceptsLocal = settings.get("acceptsLocal").asBoolean();
+  }
+
+  String write() throws IOException {
+    List<Object> properties = new ArrayList<>();
+    for (int i = 0; i < stores.size(); i++)
+      for (var entry : stores.get(i).entrySet())
+        if (!entry.getValue().equals(before.get(i).get(entry.getKey())))
+          properties.add(Link.object("store", i, "name", entry.getKey().toString(), "value", packed(entry.getValue())));
+    Map<String, String> variables = Script.variables();
+    variables.replaceAll((name, value) -> value.replace(root, ROOT));
+    List<Long> used = script.sequences.values().stream().map(Sequence::used).toList();
+    return Link.JSON.writeValueAsString(Link.object("author", author, "properties", properties, "variables", variables, "used", used));
+  }
+
+  /** The text is null if the plan has no setup. */
+  void apply(String text) throws IOException {
+    if (isApplied) return;
+    isApplied = true;
+    JsonNode data = Link.JSON.readTree(text == null ? "{}" : text);
+    int i = 0;
+    for (Sequence sequence : script.sequences.values()) sequence.continueAt(data.path("used").path(i++).asLong());
+    if (data.path("author").asText().equals(author)) return;
+    for (JsonNode property : data.path("properties")) {
+      String name = property.get("name").asText();
+      stores.get(property.get("store").asInt()).put(name, unpacked(name, property.get("value")));
+    }
+    data.path("variables").fields().forEachRemaining(entry ->
+        JMeterContextService.getContext().getVariables().put(entry.getKey(), entry.getValue().asText().replace(ROOT, root)));
+  }
+
+  /** What cannot travel is an error only for an agent that would need it. */
+  private Object packed(Object value) {
+    if (value instanceof CharSequence text) return text.toString().replace(root, ROOT);
+    if (value instanceof java.util.concurrent.BlockingQueue || value instanceof java.util.concurrent.ConcurrentLinkedQueue
+        || value instanceof java.util.concurrent.atomic.AtomicInteger || value instanceof java.util.concurrent.atomic.AtomicLong)
+      if (!acceptsLocal) return Link.object("flaw", "each agent would have its own copy of the " + value.getClass().getSimpleName());
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
+      out.writeObject(value);
+    } catch (IOException error) {
+      return Link.object("flaw", error.toString());
+    }
+    return Link.object("bytes", bytes.toByteArray());
+  }
+
+  private Object unpacked(String name, JsonNode value) {
+    if (value.isTextual()) return value.asText().replace(ROOT, root);
+    String flaw = value.path("flaw").asText();
+    if (value.has("bytes"))
+      try (ObjectInputStream in = new ObjectInputStream(new ByteArrayInputStream(value.get("bytes").binaryValue()))) {
+        return in.readObject();
+      } catch (IOException | ClassNotFoundException error) {
+        flaw = error.toString();
+      }
+    throw new Main.Refusal("the property " + name + " of setUp cannot be passed to other agents: " + flaw);
+  }
+}

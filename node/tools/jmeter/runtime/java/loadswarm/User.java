@@ -1,0 +1,203 @@
+// One thread of JMeter. It loops for as long as the swarm gives it loops, and sends only under the agent's lease.
+
+package loadswarm;
+
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import org.apache.jmeter.control.LoopController;
+import org.apache.jmeter.engine.TreeCloner;
+import org.apache.jmeter.engine.util.NoThreadClone;
+import org.apache.jmeter.sampler.TestAction;
+import org.apache.jmeter.samplers.*;
+import org.apache.jmeter.testelement.*;
+import org.apache.jmeter.threads.*;
+import org.apache.jmeter.threads.ThreadGroup;
+import org.apache.jorphan.collections.ListedHashTree;
+import org.apache.jorphan.util.*;
+
+final class User {
+  static final ThreadLocal<User> CURRENT = new InheritableThreadLocal<>();
+  /** A thread that waits for the lease or for numbers looks at this interval whether it should stop. */
+  private static final int WAIT_MS = 20;
+
+  final Group group;
+  /** The number is that of the whole swarm, from 0. */
+  final int number;
+  final Thread thread;
+  final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
+  volatile boolean hasEnded;
+  /** True if the thread did not stop by its plan, but because the swarm took it away. */
+  volatile boolean hasMoved;
+  boolean hasTakenLastLoop;
+  private final JMeterThread jmeter;
+  private volatile boolean isDismissed;
+  private boolean isSampling;
+  private boolean hasStarted;
+  private Throwable death;
+  private double loopStartMs = Double.NaN;
+
+  User(Group group, int number) {
+    this.group = group;
+    this.number = number;
+    AbstractThreadGroup element = group.element;
+    Root root = new Root();
+    TreeCloner cloner = new TreeCloner(true) {
+      @Override
+      protected Object addNodeToTree(Object node) {
+        return super.addNodeToTree(node == element ? root : Elements.replace(node, User.this));
+      }
+    };
+    group.tree.traverse(cloner);
+    ListedHashTree tree = cloner.getClonedTree();
+    tree.add(root, group.worker.results.new Listener(group));
+    jmeter = new JMeterThread(tree, ended -> {}, new ListenerNotifier(), element == group.visible && element.isSameUserOnNextIteration());
+    jmeter.setThreadNum(number);
+    jmeter.setThreadName(element.getName() + " " + group.number + "-" + (number + 1));
+    jmeter.setThreadGroup(group.visible);
+    jmeter.putVariables(JMeterContextService.getContext().getVariables());
+    jmeter.setEngine(group.worker.engine);
+    jmeter.setOnErrorStopTest(element.getOnErrorStopTest());
+    jmeter.setOnErrorStopTestNow(element.getOnErrorStopTestNow());
+    jmeter.setOnErrorStopThread(element.getOnErrorStopThread());
+    jmeter.setOnErrorStartNextLoop(element.getOnErrorStartNextLoop());
+    long endMs = group.schedule.endsMs[number];
+    jmeter.setScheduled(endMs != Schedule.NEVER);
+    if (endMs != Schedule.NEVER) jmeter.setEndTime(System.currentTimeMillis() + Math.round(endMs - group.elapsedMs()));
+    thread = new Thread(this::run, jmeter.getThreadName());
+  }
+
+  /** Stops the thread after its current sample, and ends a pause at once. */
+  synchronized void dismiss() {
+    if (isDismissed) return;
+    hasMoved = true;
+    isDismissed = true;
+    jmeter.stop();
+    if (!isSampling) thread.interrupt();
+  }
+
+  void interrupt() {
+    dismiss();
+    jmeter.interrupt();
+    thread.interrupt();
+  }
+
+  /** Returns a number from `take`. Those of a thread that has just come from another agent may still be on their way. */
+  long await(Pool pool, LongSupplier take) {
+    synchronized (pool) {
+      for (;;) {
+        long taken = take.getAsLong();
+        if (taken >= 0) return taken;
+        if (taken == Pool.NONE_LEFT && group.loops != null && !hasTakenLastLoop && !group.loops.has(number)) throw leave();
+        pause(pool);
+      }
+    }
+  }
+
+  private void run() {
+    CURRENT.set(this);
+    try {
+      jmeter.run();
+      if (!hasStarted) throw new Main.Refusal("it could not be started, and the log says why");
+    } catch (Throwable error) {
+      death = error;
+    }
+    endLoop(death == null && !hasMoved && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
+    if (death != null) group.worker.died(group, death);
+    hasEnded = true;
+  }
+
+  private void beginLoop() {
+    endLoop(true);
+    awaitLease();
+    Pool loops = group.loops;
+    if (loops != null)
+      synchronized (loops) {
+        long taken;
+        while ((taken = group.worker.isEnding ? Pool.NONE_LEFT : loops.take(number)) == Pool.LIMITED) pause(loops);
+        if (taken == Pool.NONE_LEFT) throw leave();
+        hasTakenLastLoop = taken / loops.threads == group.schedule.loops - 1;
+      }
+    loopStartMs = Link.nowMs();
+    group.worker.results.loopStarted(group.scenario);
+  }
+
+  private void endLoop(boolean isComplete) {
+    if (!Double.isNaN(loopStartMs)) group.worker.results.loopEnded(group.scenario, isComplete ? Link.nowMs() - loopStartMs : -1);
+    loopStartMs = Double.NaN;
+  }
+
+  private void awaitLease() {
+    while (group.scenario >= 0 && Link.nowMs() >= group.worker.leaseUntilMs)
+      synchronized (this) {
+        pause(this);
+      }
+  }
+
+  private void pause(Object monitor) {
+    if (isDismissed) throw leave();
+    if (group.elapsedMs() >= group.schedule.endsMs[number]) throw new JMeterStopThreadException();
+    try {
+      monitor.wait(WAIT_MS);
+    } catch (InterruptedException interrupted) {
+      throw leave();
+    }
+  }
+
+  private JMeterStopThreadException leave() {
+    hasMoved = true;
+    return new JMeterStopThreadException();
+  }
+
+  /** Stands for the thread group in this thread's copy of the plan. */
+  @SuppressWarnings("serial")
+  private final class Root extends ThreadGroup implements NoThreadClone, ThreadListener, SampleMonitor {
+    Root() {
+      LoopController controller = new LoopController();
+      controller.setLoops(group.loops == null ? group.schedule.loops : LoopController.INFINITE_LOOP_COUNT);
+      controller.setName(group.element.getName());
+      setName(group.element.getName());
+      setSamplerController(controller);
+      setRunningVersion(true);
+    }
+
+    /** The listener that is added last is called first, so a thread without a loop reads no row. */
+    @Override
+    public void threadStarted() {
+      hasStarted = true;
+      addIterationListener(event -> beginLoop());
+    }
+
+    @Override
+    public void threadFinished() {}
+
+    /** JMeter only logs an exception from here, and ends the thread as if it were done. */
+    @Override
+    public Sampler next() {
+      try {
+        return super.next();
+      } catch (JMeterStopThreadException | JMeterStopTestException | JMeterStopTestNowException stop) {
+        throw stop;
+      } catch (RuntimeException | JMeterError error) {
+        death = error;
+        throw new JMeterStopThreadException();
+      }
+    }
+
+    @Override
+    public void sampleStarting(Sampler sampler) {
+      awaitLease();
+      synchronized (User.this) {
+        if (isDismissed) throw leave();
+        isSampling = !(sampler instanceof TestAction);
+      }
+    }
+
+    @Override
+    public void sampleEnded(Sampler sampler) {
+      synchronized (User.this) {
+        isSampling = false;
+      }
+    }
+  }
+}

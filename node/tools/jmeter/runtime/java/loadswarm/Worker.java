@@ -1,0 +1,269 @@
+// Runs a plan as its agent says (engine/child/contract.ts): its setup, this agent's part of the load, and its teardown.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.*;
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.*;
+import org.apache.jmeter.engine.StandardJMeterEngine;
+import org.apache.jmeter.testbeans.TestBeanHelper;
+import org.apache.jmeter.testelement.*;
+import org.apache.jmeter.threads.JMeterContextService;
+
+final class Worker {
+  /** Threads start at most this much too late. */
+  private static final int TURN_MS = 10;
+  private static final int BATCH_MS = 250;
+  /** Threads are interrupted this long before the agent would kill the process, and awaited for half of that. */
+  private static final int CLOSING_MS = 1500;
+  private static volatile boolean isReportDue;
+
+  final Results results;
+  final Ranges ranges;
+  final long seed;
+  /** Elements and scripts stop the test through this. */
+  final StandardJMeterEngine engine = new StandardJMeterEngine() {
+    @Override
+    public synchronized void stopTest(boolean now) {
+      messages.add(Link.JSON.createObjectNode().put("kind", "stopTest"));
+    }
+  };
+  volatile double leaseUntilMs = Double.NEGATIVE_INFINITY;
+  volatile boolean isEnding;
+  private final Script script;
+  private final SetupData setupData;
+  private final BlockingQueue<JsonNode> messages = new LinkedBlockingQueue<>();
+  private final Collection<TestStateListener> listeners;
+  /** These groups of setup or teardown have yet to end. The groups of one list run together. */
+  private final Deque<List<Group>> steps = new ArrayDeque<>();
+  private String phase;
+  private volatile String phaseError;
+  private volatile JsonNode users;
+  private boolean isIdle;
+  private boolean isLoadOver;
+  private double endByMs;
+  private double batchAtMs = Link.nowMs();
+  private double cpuMs;
+
+  Worker(Script script, JsonNode setup) throws ClassNotFoundException {
+    this.script = script;
+    if (!Link.isSame(script.layout(), setup.get("layout")))
+      throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: " + Link.JSON.valueToTree(script.layout()));
+    results = new Results(setup.get("results").asBoolean());
+    ranges = new Ranges(script.load);
+    seed = setup.get("seed").asLong();
+    for (List<Group> groups : List.of(script.setup, script.leading, script.load, script.teardown))
+      for (Group group : groups) group.worker = this;
+    listeners = Script.search(script.tree, TestStateListener.class);
+    for (TestStateListener listener : listeners) {
+      TestBeanHelper.prepare((TestElement) listener);
+      listener.testStarted();
+    }
+    // The HTTP client takes about a second to load, which would delay the first samples.
+    Class.forName("org.apache.jmeter.protocol.http.sampler.HTTPHC4Impl");
+    JMeterContextService.getContext().setSamplingStarted(true);
+    setupData = new SetupData(script, setup);
+  }
+
+  static void reportSoon() {
+    isReportDue = true;
+  }
+
+  void run() throws InterruptedException, IOException {
+    new Thread(this::listen, "loadswarm").start();
+    cpuMs = cpuMs();
+    Link.send(Link.object("kind", "ready", "hosts", script.hosts, "atMs", Link.nowMs()));
+    for (;;) {
+      try {
+        for (JsonNode message = messages.poll(TURN_MS, TimeUnit.MILLISECONDS); message != null; message = messages.poll())
+          if (!take(message)) return;
+        if (phase != null) turnPhase();
+        else if (!isLoadOver) turnLoad();
+      } catch (Main.Refusal refusal) {
+        if (phase != null) failPhase(refusal.getMessage());
+        else Link.send(Link.object("kind", "abort", "reason", refusal.getMessage()));
+        if (phase == null) end(0);
+      }
+      if (isLoadOver && script.teardown.isEmpty()) return;
+      if (isReportDue || Link.nowMs() >= batchAtMs + BATCH_MS) sendBatch(false);
+    }
+  }
+
+  /** Returns this process's part of the threads that are to run now, in one group or with null in all. */
+  double shareOf(Group only) {
+    if (users.get("stripe").get("width").asLong() == 1L << 32) return 1;
+    int own = 0;
+    int all = 0;
+    for (Group group : script.load) {
+      if (only == null ? group.isOver : group != only) continue;
+      own += group.ownActive;
+      all += group.allActive;
+    }
+    return Math.max(1.0, own) / Math.max(1, all);
+  }
+
+  void died(Group group, Throwable error) {
+    String reason = "a thread of " + group.element.getName() + " died: " + Main.reasonOf(error);
+    if (group.scenario < 0) phaseError = reason;
+    else results.died(group.scenario, reason);
+  }
+
+  /** The lease does not wait for the main thread, which may be starting threads. */
+  private void listen() {
+    for (;;) {
+      JsonNode message = Link.read();
+      if (message.get("kind").asText().equals("lease")) leaseUntilMs = message.get("untilMs").asDouble();
+      else messages.add(message);
+    }
+  }
+
+  /** Returns false if the process should end. */
+  private boolean take(JsonNode message) throws IOException {
+    switch (message.get("kind").asText()) {
+      case "setupData" -> setupData.apply(message.get("data").asText());
+      case "users" -> follow(message);
+      case "ranges" -> ranges.apply(message);
+      case "end" -> end(message.path("graceMs").asDouble());
+      case "phase" -> beginPhase(message);
+      case "cancel" -> failPhase("it was stopped");
+      case "stopTest" -> {
+        if (phase == null) Link.send(Link.object("kind", "quit"));
+        else failPhase(phase.equals("setup") ? "a setUp group has stopped the test" : null);
+      }
+      case "exit" -> {
+        endTest();
+        return false;
+      }
+      default -> {}
+    }
+    return true;
+  }
+
+  private void follow(JsonNode message) throws IOException {
+    boolean isFirst = users == null;
+    users = message;
+    if (isFirst) {
+      setupData.apply(null);
+      Elements.TABLES.clear();
+      for (Group group : script.empty) if (!new Schedule(group.element).curve().isEmpty()) throw group.changed();
+    }
+    for (Group group : script.load) {
+      double sinceMs = Link.nowMs() - message.get("startMs").asDouble();
+      JsonNode startMs = message.get("startsMs").get(group.scenario);
+      // What was due before this process had a share was another's.
+      if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull()) group.ownedSinceMs = sinceMs - startMs.asDouble();
+      group.own(message.get("stripe"));
+      group.isOver = message.get("isOver").get(group.scenario).asBoolean();
+    }
+  }
+
+  private void turnLoad() throws IOException {
+    boolean isReady = users != null && (ranges.isDealt || script.load.stream().allMatch(group -> group.pools.isEmpty()));
+    boolean isBusy = !isReady;
+    for (Group group : script.load) {
+      JsonNode offset = isReady && !isEnding && !group.hasBegun() ? users.get("startsMs").get(group.scenario) : null;
+      double startMs = offset == null || offset.isNull() ? Double.POSITIVE_INFINITY : users.get("startMs").asDouble() + offset.asDouble();
+      if (Link.nowMs() >= startMs) group.begin(startMs);
+      isBusy |= group.turn(!isEnding);
+    }
+    if (isIdle == isBusy) reportSoon();
+    isIdle = !isBusy;
+    if (!isEnding) return;
+    List<User> left = usersOf(script.load);
+    if (Link.nowMs() >= endByMs) left.forEach(User::interrupt);
+    if (!left.isEmpty() && Link.nowMs() < endByMs + CLOSING_MS / 2) return;
+    if (!ranges.handsOver) script.load.forEach(Group::dropAll);
+    isLoadOver = true;
+    if (script.teardown.isEmpty()) endTest();
+    sendBatch(true);
+  }
+
+  /** An agent that leaves finishes the loops that it has counted, because no other agent will. */
+  private void end(double graceMs) {
+    isEnding = true;
+    endByMs = Link.nowMs() + graceMs - CLOSING_MS;
+    for (User user : usersOf(script.load)) if (user.group.loops == null || !ranges.handsOver) user.dismiss();
+  }
+
+  private void endTest() {
+    for (TestStateListener listener : listeners) {
+      try {
+        listener.testEnded();
+      } catch (RuntimeException error) {
+        System.out.println("WARN " + ((TestElement) listener).getName() + " failed at the end of the test: " + error);
+      }
+    }
+  }
+
+  private void beginPhase(JsonNode message) throws IOException {
+    phase = message.get("phase").asText();
+    phaseError = null;
+    Elements.TABLES.clear();
+    boolean isSetup = phase.equals("setup");
+    if (!isSetup) setupData.apply(message.get("data").asText(null));
+    List<Group> groups = isSetup ? script.setup : script.teardown;
+    if (script.isSerial) groups.forEach(group -> steps.add(List.of(group)));
+    else steps.add(groups);
+    if (isSetup) script.leading.forEach(group -> steps.add(List.of(group)));
+    for (List<Group> step : steps) for (Group group : step) group.startMs = Double.NaN;
+  }
+
+  private void turnPhase() throws IOException {
+    boolean isBusy = false;
+    for (Group group : steps.isEmpty() ? List.<Group>of() : steps.peek()) {
+      if (!group.hasBegun()) group.begin(Link.nowMs());
+      isBusy |= group.turn(true);
+    }
+    if (isBusy) return;
+    steps.poll();
+    if (!steps.isEmpty() && phaseError == null) return;
+    steps.clear();
+    sendBatch(false);
+    String data = phase.equals("setup") && phaseError == null ? setupData.write() : null;
+    Link.send(Link.object("kind", "phaseEnded", "data", data, "error", phaseError));
+    phase = null;
+  }
+
+  private void failPhase(String error) {
+    if (!steps.isEmpty()) usersOf(steps.peek()).forEach(User::interrupt);
+    steps.clear();
+    if (error != null) phaseError = error;
+  }
+
+  private static List<User> usersOf(List<Group> groups) {
+    return groups.stream().flatMap(group -> group.users.values().stream()).toList();
+  }
+
+  private void sendBatch(boolean isLast) throws IOException {
+    boolean isUrgent = isReportDue;
+    isReportDue = false;
+    double nowMs = Link.nowMs();
+    double usedMs = cpuMs();
+    double elapsedMs = nowMs - batchAtMs;
+    double busyMs = Math.min(elapsedMs, (usedMs - cpuMs) / Runtime.getRuntime().availableProcessors());
+    batchAtMs = nowMs;
+    cpuMs = usedMs;
+    List<String> refused = List.copyOf(Guard.REFUSED);
+    refused.forEach(Guard.REFUSED::remove);
+    var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds", usedMs / 1000,
+        "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused, "hasStarted", users != null,
+        "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
+    if (ranges.isDealt && (isLast || !isLoadOver)) batch.put("ranges", ranges.report(isIdle, isLast));
+    Link.send(batch);
+  }
+
+  private static double cpuMs() {
+    var system = (com.sun.management.OperatingSystemMXBean) java.lang.management.ManagementFactory.getOperatingSystemMXBean();
+    return Duration.ofNanos(system.getProcessCpuTime()).toMillis();
+  }
+
+  private static long residentBytes() throws IOException {
+    Path status = Path.of("/proc/self/status");
+    if (!Files.exists(status)) return Runtime.getRuntime().totalMemory();
+    return Files.readAllLines(status).stream().filter(line -> line.startsWith("VmRSS:"))
+        .mapToLong(line -> 1024 * Long.parseLong(line.replaceAll("\\D", ""))).sum();
+  }
+}

@@ -1,0 +1,17 @@
+// Adds to a summary how far the thread groups have come, from which agents learn when the next one starts.
+
+import type { Summary } from "../../core/summary-type.ts";
+import type { Merged } from "../../core/summary/merge-reports.ts";
+import { GROUP_START, STOPPED_THREADS } from "./plan/metrics.ts";
+import type { JmeterPlan } from "./plan/types.ts";
+
+export function vuGroupsOf({ readings }: Merged, { jmeter, scenarios }: JmeterPlan): Pick<Summary, "vuGroups"> {
+  if (jmeter === undefined || scenarios.length === 1) return {};
+  const vuGroups = scenarios.map(({ name: scenario }) => {
+    const start = readings.read(GROUP_START, { scenario });
+    const stopped = readings.read(STOPPED_THREADS, { scenario });
+    const stoppedVus = stopped?.type === "counter" ? stopped.sum : 0;
+    return { scenario, ...(start?.type === "gauge" && { startedAtMs: start.min }), stoppedVus };
+  });
+  return { vuGroups };
+}
