@@ -91,7 +91,9 @@ export class AbortMonitor {
   }
 }
 
-function mayEndEarly({ thresholds, scenarios }: Plan): boolean {
+function mayEndEarly(plan: Plan): boolean {
+  const { thresholds, scenarios } = plan;
+  if (plan.mayEndEarly) return true;
   return (
     thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
   );
