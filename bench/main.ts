@@ -63,6 +63,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --only ws-connect,cookies,papaparse,…  --rounds 3
   locust      Compare a locustfile with plain Locust in CPU time, time to the first request and memory.
               --only Http,Fast,memory  --rounds 3  --seconds 10
+  jmeter      Compare a .jmx plan with plain JMeter in CPU time once it is warm, and in memory.
+              --warmup 60  --seconds 20
   gate        Count the false alarms and the detections of --baseline, in 45 short runs against a real server.
   console     Measure the size of the console, the time until its charts appear, and what it costs its agent.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
@@ -74,6 +76,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   gate: () => import("./gate.ts"),
   console: () => import("./console.ts"),
   locust: () => import("./locust/compare.ts"),
+  jmeter: () => import("./jmeter/compare.ts"),
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
   libraries: () => import("./libraries/compare.ts"),

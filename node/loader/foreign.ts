@@ -40,11 +40,6 @@ const FOREIGN: readonly Foreign[] = [
     text: /^(?:[ \t]*(?:#.*)?\r?\n){0,20}(?:\$ +)?curl(?:\.exe)?\s/,
     says: (file) => `a curl command; turn it into a plan with: loadswarm convert ${file} > plan.yaml`,
   },
-  {
-    name: /\.jmx$/i,
-    text: /^\s*<[^]{0,4096}?jmeterTestPlan\b/,
-    says: () => `a JMeter test plan, which loadswarm cannot run; ${REWRITE}`,
-  },
   GATLING,
   {
     name: /\.postman_\w+\.json$/i,

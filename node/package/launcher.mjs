@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import { program } from "./program.mjs";
 
 /** These commands may generate load for hours, so they take 50 ms to start Node again with our setting of malloc. */
-const LONG_RUNNING = ["agent", "run", "k6", "locust", "artillery", "breakpoint"];
+const LONG_RUNNING = ["agent", "run", "k6", "locust", "jmeter", "artillery", "breakpoint"];
 
 const args = process.argv.slice(2);
 /** A shell passes these descriptors for `<(…)` or `3>FILE`. Replacing the process would close them. */

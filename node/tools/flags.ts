@@ -5,6 +5,7 @@ import * as jmeter from "./jmeter/flags.ts";
 import * as locust from "./locust/flags.ts";
 
 export { ARTILLERY_OPTIONS } from "./artillery/flags.ts";
+export { INCLUDE } from "./locust/flags.ts";
 export { NO_CONNECTION_REUSE, SCRIPT_OPTIONS } from "./k6/flags.ts";
 export { OPTIONS as K6_OPTIONS } from "./k6/plan/option-table.ts";
 

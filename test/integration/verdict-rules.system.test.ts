@@ -10,6 +10,8 @@ import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
+import { JMETER } from "../support/jmeter.ts";
+import { group, http, jmx, script, timer } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
@@ -65,6 +67,17 @@ ${does === "busy" ? computing : ""}`;
     const time = `${does === "busy" ? 2 * seconds : seconds}s`;
     const flags = ["--headless", "-u", "9", "-r", "100", "-t", time, "-H", target];
     return ["locust", "-f", write("locustfile.py", file), ...flags, "--python", LOCUST_2.python];
+  },
+  JMeter({ write, target, does, seconds }) {
+    const body = {
+      get: http(target, "/", { timeoutMs: 3000 }),
+      idle: script("SampleResult.setIgnore();"),
+      busy:
+        script("for (end = System.currentTimeMillis() + 300; System.currentTimeMillis() < end; );") + http(target, "/"),
+      throw: script("throw new Exception();"),
+    }[does];
+    const plan = jmx(group({ threads: 9, seconds }, body, timer(100)));
+    return ["jmeter", "-n", "-t", write("plan.jmx", plan), "--jmeter", JMETER.home];
   },
 };
 
@@ -133,7 +146,7 @@ async function check(column, { path = "up", does = "get", seconds = 2 }, [code, 
   assert.equal(received > 0, path !== "down" && (does === "get" || does === "busy"), `${received} requests arrived`);
 }
 
-const optionsOf = (column) => ({ skip: column === "Locust" && LOCUST_2.skip });
+const optionsOf = (column) => ({ skip: { Locust: LOCUST_2.skip, JMeter: JMETER.skip }[column] ?? false });
 
 for (const [row, cells] of Object.entries(ROWS)) {
   describe(row, { concurrency: 4 }, () => {
@@ -145,6 +158,7 @@ for (const [row, cells] of Object.entries(ROWS)) {
 describe("an agent that is killed", () => {
   const processes = new AgentProcesses();
   const flags = ["--workers", "1", "--allow-scripts", ...(LOCUST_2.skip ? [] : ["--python", LOCUST_2.python])];
+  if (!JMETER.skip) flags.push("--jmeter", JMETER.home);
   const start = (name, join) => processes.start({ env: { ...process.env, ...PRIVATE_FOLDERS }, name, join, flags });
   let first;
   before(async () => {

@@ -23,7 +23,6 @@ describe("a file that cannot run gets one sentence", () => {
   for (const [what, name, content, said] of [
     ["a HAR file that is larger than a plan may be", "visit.json", har, /HAR recording.*loadswarm convert/],
     ["a HAR file in UTF-16", "utf16.json", Buffer.from('\ufeff{ "log": {} }', "utf16le"), /HAR recording/],
-    ["JMeter", "plan.xml", '<?xml version="1.0"?>\n<jmeterTestPlan version="1.2">', /JMeter/],
     ["Gatling in Java", "Shop.java", "package a;\nimport static io.gatling.javaapi.core.CoreDsl.*;", /Gatling/],
     ["Gatling in JavaScript", "shop.js", 'import {\n  simulation,\n} from "@gatling.io/core";', /Gatling/],
     ["Postman", "shop.json", '{ "info": { "_postman_id": "1" }, "item": [] }', /Postman/],

@@ -13,12 +13,15 @@ import { TOOLS } from "../../node/tools/table.ts";
 import { startTarget } from "../engine/support.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
+import { JMETER } from "../support/jmeter.ts";
+import { group, http, jmx } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 
 const installed = await installedPackage();
 const python = LOCUST_2.skip ? {} : { LOADSWARM_PYTHON: LOCUST_2.python };
 const env = { ...withoutSettings(process.env), ...PRIVATE_FOLDERS, ...installed.env, ...python };
+if (!JMETER.skip) env.LOADSWARM_JMETER = JMETER.home;
 const cwd = temporaryFolder();
 after(() => rmSync(cwd, { recursive: true }));
 
@@ -59,6 +62,7 @@ const KINDS = {
     ];
     return [write("locustfile.py", `${lines.join("\n")}\n`), "--vus", "6", "--duration", "8s"];
   },
+  jmeter: (url) => [write("plan.jmx", jmx(group({ threads: 6, loops: 5 }, http(url, "/jmeter"))))],
   artillery(target) {
     write("hooks.cjs", 'exports.choose = async ({ vars }) => { vars.path = "artillery"; };');
     const config = { target, processor: "./hooks.cjs", phases: [{ duration: 2, arrivalCount: 6 }] };
@@ -84,7 +88,7 @@ async function summaryOf(kind, command, ...flags) {
   return summary;
 }
 
-const needsOf = (kind) => ({ skip: kind === "locust" && LOCUST_2.skip });
+const needsOf = (kind) => ({ skip: { locust: LOCUST_2.skip, jmeter: JMETER.skip }[kind] ?? false });
 
 it("every kind of test and every file of the summary is tried here", () => {
   assert.deepEqual(Object.keys(KINDS).sort(), TOOLS.flatMap((tool) => tool.sources().map(({ kind }) => kind)).sort());
@@ -121,7 +125,13 @@ describe("two agents of the installed package and one of the last release", { sk
   });
   after(() => Promise.all([ours.killAll(), released?.killAll()]));
 
-  for (const kind of Object.keys(KINDS))
+  it("refuse a JMeter plan, which the last release does not know", needsOf("jmeter"), async () => {
+    await using target = await startTarget();
+    await assert.rejects(loadswarm("publish", ...KINDS.jmeter(target.url), "--to", first.apiUrl), /upgrade elder/);
+    assert.deepEqual(target.seen, []);
+  });
+
+  for (const kind of Object.keys(KINDS).filter((each) => each !== "jmeter"))
     it(`share a test of the kind ${kind}`, needsOf(kind), async () => {
       const { agents, run } = await summaryOf(kind, "publish", "--to", first.apiUrl);
       const metrics = await (await fetch(`${elder.apiUrl}/metrics`)).text();

@@ -36,7 +36,10 @@ export async function command(
   preparing.catch(() => {});
   const startsEarly = tool?.startsAgentEarly && given.agents === 1 && given.proxy === null && given.zones === null;
   const plan = startsEarly ? null : (await preparing).loaded.plan;
-  const allowed = await allowedTargets(plan ?? { targets: [] }, given["allow-target"], io);
+  // Another program reports a refused host only as failed requests, so the hosts that its test names are checked here.
+  const origins = plan?.program === undefined ? [] : ((await preparing).loaded.origins ?? []);
+  const hosts = { ...plan, targets: [...(plan?.targets ?? []), ...origins] };
+  const allowed = await allowedTargets(hosts, given["allow-target"], io);
   const values = { ...given, ...pushes, "allow-target": allowed };
   const needs = {
     ...localPrograms(plan, given, io),

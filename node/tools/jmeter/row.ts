@@ -16,12 +16,20 @@ export const jmeter: Tool = {
     workerMiB: 0,
     vuKiB: 300,
     pool: "per-vu",
+    // One JVM uses all cores of its agent, so each core counts as a worker.
+    processes: { maxVus: 1000, maxPerAgent: () => null },
   },
   hasDocument: (document) => document["jmeter"] !== undefined,
+  hasFile: (name) => /\.jmx$/i.test(name),
   format: () => (require("./plan/format.ts") as typeof import("./plan/format.ts")).format,
-  sources: () => [],
+  sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
   engine: () => (require("./runtime/engine.ts") as typeof import("./runtime/engine.ts")).createEngine,
   summary: () => (require("./summary.ts") as typeof import("./summary.ts")).vuGroupsOf,
   findProgram: (named, env) =>
     (require("./runtime/find-jmeter.ts") as typeof import("./runtime/find-jmeter.ts")).findJmeter(named, env),
+  hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
+  command: {
+    summary: "take JMeter's command line, and run the plan in your own JMeter",
+    load: () => import("./command/command.ts"),
+  },
 };

@@ -22,7 +22,7 @@ export const INCLUDE = flag(
   "include",
   "repeated",
   "GLOB",
-  "also give the agents these files, which the tasks of a locustfile read; may be repeated",
+  "also give the agents these files, which the code of a .py or .jmx test reads; may be repeated",
 );
 
 export const MASTER_KIND = flag(

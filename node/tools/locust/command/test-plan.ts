@@ -4,17 +4,18 @@ import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { checkFiles } from "../../../cli/output/output-files.ts";
 import type { Io } from "../../../common/io.ts";
+import { matching, planNameOf } from "../../../loader/files/project-files.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
-import { matching, planNameOf, planOf } from "../loader/plan.ts";
+import { planOf } from "../loader/plan.ts";
 import type { Options } from "./flags.ts";
 
 /** @throws LoadswarmError USAGE without a host; PlanError */
 export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues, shell?: Io["env"]): Loaded {
   const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
-  const document = { name: planNameOf(inspection.locustfiles[0]!), locust, ...zones };
+  const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones };
   const minAgents = values["min-agents"] ?? null;
   const cwd = process.cwd();
   const loaded = planOf(inspection, {

@@ -1,11 +1,11 @@
 // Makes the plan of inspected locustfiles, with the files that travel to the agents.
 
-import { globSync, readdirSync, statSync } from "node:fs";
-import { basename, dirname, isAbsolute, relative, resolve, sep } from "node:path";
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/base/find-python.ts";
 import { checkSizes, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { commonFolder, filesIn } from "../../../loader/files/project-files.ts";
 import { picked, systemVariables } from "../../../loader/options/environment.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { MASTER_KINDS } from "../plan/types.ts";
@@ -33,23 +33,6 @@ export interface Draft {
   readonly shell?: Variables | undefined;
   /** The value of `--master-kind`. */
   readonly masterKind?: string | null | undefined;
-}
-
-/** Returns the file itself, or all files below a folder. */
-export function filesIn(path: string): string[] {
-  const statOf = (each: string) => statSync(each, { throwIfNoEntry: false });
-  const names = statOf(path)?.isDirectory() ? readdirSync(path, { recursive: true, encoding: "utf8" }) : [""];
-  return names.map((name) => resolve(path, name)).filter((each) => statOf(each)?.isFile() && !each.endsWith(".pyc"));
-}
-
-/** @throws LoadswarmError PLAN_UNREADABLE if a pattern matches no file */
-export function matching(patterns: readonly string[], folder: string): string[] {
-  return patterns.flatMap((pattern) => {
-    const found = globSync(pattern, { cwd: folder }).flatMap((name) => filesIn(resolve(folder, name)));
-    if (found.length > 0) return found;
-    const message = `no file matches ${pattern}, which is to be included`;
-    throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.");
-  });
 }
 
 /** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
@@ -113,21 +96,4 @@ export function noMasterWarning({ master }: LoadedLocustfile): string | null {
 function certificatesOf({ env = {} }: Written, cwd: string): string[] {
   const paths = CERTIFICATE_VARIABLES.map((name) => String(env[name] ?? ""));
   return paths.flatMap((path) => (path === "" || isAbsolute(path) ? [] : filesIn(resolve(cwd, path))));
-}
-
-function commonFolder(folders: readonly string[]): string {
-  let root = folders[0]!;
-  while (folders.some((folder) => relative(root, folder).split(sep)[0] === "..")) root = dirname(root);
-  return root;
-}
-
-/** Returns the name of the file with the characters that the name of a plan may have. */
-export function planNameOf(file: string): string {
-  const name = basename(file, ".py");
-  return (
-    name
-      .replace(/[^\w-]+/g, "-")
-      .replace(/^[^A-Za-z\d]+/, "")
-      .slice(0, 60) || "locustfile"
-  );
 }

@@ -7,6 +7,7 @@ import { LoadswarmError } from "../../../common/errors.ts";
 import { readBlob } from "../../../loader/files/blobs.ts";
 import type { Input } from "../../../loader/files/input.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { filesIn, matching, planNameOf } from "../../../loader/files/project-files.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
@@ -15,7 +16,7 @@ import { formatDuration } from "../../../plan/syntax/units.ts";
 import { isLocustfile } from "../plan/file-name.ts";
 import { settingsOf } from "../plan/types.ts";
 import { inspect, type Written } from "./inspection.ts";
-import { type Draft, filesIn, matching, noMasterWarning, planNameOf, planOf } from "./plan.ts";
+import { type Draft, noMasterWarning, planOf } from "./plan.ts";
 
 /** These flags change requests, which a locustfile makes itself. Each maps to what to do instead. */
 const NOT_FOR_LOCUST = {
@@ -32,7 +33,7 @@ export const read: Reader = async (input, context) => {
     if ([options[flag as keyof typeof NOT_FOR_LOCUST] ?? []].flat().some(Boolean))
       throw new LoadswarmError("USAGE", `--${flag} cannot be used with a locustfile`, hint);
   const isPlan = !isLocustfile(input.name);
-  const written = isPlan ? documentOf(input, context) : { name: planNameOf(input.name), locust: {} };
+  const written = isPlan ? documentOf(input, context) : { name: planNameOf(input.name, "locustfile"), locust: {} };
   const folder = dirname(resolve(input.name));
   const files = [written.locust.file ?? basename(input.name)].flat().map((file) => resolve(folder, file));
   for (const file of files) {

@@ -1,0 +1,61 @@
+// Has JMeter make its own report from the JTL file of a run.
+
+import { execFile } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
+import { promisify } from "node:util";
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { Variables } from "../../../engine/base/program.ts";
+import { findJava } from "../runtime/find-jmeter.ts";
+
+/** These are all that JMeter writes into the folder, so -f removes nothing else. */
+const PARTS = /^(index\.html|statistics\.json|content|sbadmin2-[\d.]+)$/;
+
+export interface Report {
+  readonly results: string;
+  readonly folder: string;
+  readonly replaces: boolean;
+}
+
+/** JMeter too refuses these before the run. @throws LoadswarmError USAGE */
+export function checkReport({ results, folder, replaces }: Report): void {
+  if (!replaces && (statSync(results, { throwIfNoEntry: false })?.size ?? 0) > 0)
+    throw new LoadswarmError("USAGE", `the results file ${results} is not empty`, "Add -f to replace it.");
+  if (!relative(folder, results).startsWith(".."))
+    throw new LoadswarmError("USAGE", `${results} lies in the report's folder`, "JMeter needs that folder empty.");
+  if (!existsSync(folder)) return;
+  if (!statSync(folder).isDirectory()) throw new LoadswarmError("USAGE", `-o ${folder} is no folder`, "Name another.");
+  const names = readdirSync(folder);
+  const other = names.find((name) => !PARTS.test(name));
+  if (other !== undefined || (names.length > 0 && !names.includes("index.html")))
+    throw new LoadswarmError(
+      "USAGE",
+      `${folder} holds ${other ?? names[0]}, which is no report`,
+      "Give -o a new folder.",
+    );
+  if (names.length > 0 && !replaces)
+    throw new LoadswarmError("USAGE", `${folder} holds an earlier report`, "Add -f to replace it.");
+}
+
+/** `args` are JMeter's flags for properties. @throws LoadswarmError OUTPUT_FAILED */
+export async function makeReport(report: Report, home: string, args: readonly string[], env: Variables): Promise<void> {
+  const { results, folder } = report;
+  const scratch = mkdtempSync(join(tmpdir(), "loadswarm-report-"));
+  const own = ["-j", join(scratch, "jmeter.log"), `-Jjmeter.reportgenerator.temp_dir=${join(scratch, "temp")}`];
+  // Like JMeter's own script, this takes the JVM's flags from these variables.
+  const jvm = `-Djava.awt.headless=true ${env["HEAP"] ?? ""} ${env["JVM_ARGS"] ?? ""}`.trim().split(/\s+/);
+  const jar = ["-jar", join(home, "bin", "ApacheJMeter.jar")];
+  try {
+    for (const name of existsSync(folder) ? readdirSync(folder) : [])
+      if (PARTS.test(name)) rmSync(join(folder, name), { recursive: true });
+    const command = [...jvm, ...jar, "-g", resolve(results), "-o", resolve(folder), ...own, ...args];
+    const { stdout = "" } = await promisify(execFile)(findJava(env), command, { env }).catch((error) => error);
+    if (existsSync(join(folder, "index.html"))) return;
+    const why = /^An error occurred: (.*)/m.exec(stdout)?.[1] ?? "it gave no reason";
+    const hint = `The samples are in ${results}. To try again: jmeter -g ${results} -o ${folder}`;
+    throw new LoadswarmError("OUTPUT_FAILED", `JMeter made no report: ${why}`, hint);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,101 @@
+// Writes one JTL file and one log for the whole swarm while the run lasts.
+
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeFileSync } from "node:fs";
+import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
+import { RunMessages } from "../../../cli/follow/messages.ts";
+import { logPrinter } from "../../../cli/follow/script-log.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { fileReason } from "../../../common/file-errors.ts";
+import { printable } from "../../../common/printable.ts";
+import type { Inspection } from "../runtime/inspect.ts";
+
+/** A full disk must not end a run, so the first error is kept until `close`. */
+class GrowingFile {
+  readonly #path: string;
+  #descriptor: number | null = null;
+  #error: unknown = null;
+
+  constructor(path: string, mode: "w" | "a+") {
+    this.#path = path;
+    try {
+      this.#descriptor = openSync(path, mode);
+    } catch (error) {
+      this.#error = error;
+    }
+  }
+
+  change(how: (descriptor: number) => void): void {
+    try {
+      if (this.#error === null && this.#descriptor !== null) how(this.#descriptor);
+    } catch (error) {
+      this.#error = error;
+    }
+  }
+
+  write(content: string | Buffer): void {
+    this.change((descriptor) => writeFileSync(descriptor, content));
+  }
+
+  /** @throws LoadswarmError OUTPUT_FAILED */
+  close(): void {
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    this.#descriptor = null;
+    if (this.#error === null) return;
+    const message = `cannot write ${this.#path}: ${fileReason(this.#error, "write")}`;
+    throw new LoadswarmError("OUTPUT_FAILED", message, "The file is incomplete.", this.#error);
+  }
+}
+
+export interface ResultsFile extends Readonly<Inspection["results"]> {
+  readonly path: string;
+  /** If false, the samples follow those that the file has, as they do in JMeter. */
+  readonly replaces: boolean;
+}
+
+export function writeResults(results: ResultsFile, source: RunSource, note: (text: string) => void): Companion {
+  if (source.messages === undefined) {
+    const message = `${results.path} was not written, because the command that started the run gets its samples`;
+    return { end: () => Promise.reject(new LoadswarmError("OUTPUT_FAILED", message, "")) };
+  }
+  const file = new GrowingFile(results.path, results.replaces ? "w" : "a+");
+  file.change((descriptor) => {
+    const { size } = fstatSync(descriptor);
+    if (size === 0) return file.write(results.header);
+    // A file in XML must lose its closing tag before more samples follow.
+    const closing = results.footer.trim();
+    if (closing === "") return;
+    const tail = Buffer.alloc(Math.min(size, closing.length + 16));
+    readSync(descriptor, tail, 0, tail.length, size - tail.length);
+    if (tail.includes(closing)) ftruncateSync(descriptor, size - tail.length + tail.lastIndexOf(closing));
+  });
+  const messages = new RunMessages(source.messages, (_, { data }) => file.write(Buffer.from(data, "base64")), note);
+  return {
+    async end(summary) {
+      await messages.close(summary !== null);
+      file.write(results.footer);
+      file.close();
+    },
+  };
+}
+
+export function writeLog(path: string, source: RunSource): Companion {
+  const file = new GrowingFile(path, "w");
+  const copy = logPrinter(
+    (after) => source.logs!(after),
+    (line) => file.write(`${printable(line)}\n`),
+    true,
+  );
+  let copying: Promise<void> | null = null;
+  // The next poll asks again for the lines that a failed one has missed.
+  const poll = (): Promise<void> =>
+    (copying ??= copy()
+      .catch(() => {})
+      .finally(() => (copying = null)));
+  return {
+    update: () => void poll(),
+    async end(summary) {
+      if (summary !== null) await copying?.then(poll);
+      file.close();
+    },
+  };
+}

@@ -1,0 +1,36 @@
+// Reads the properties that JMeter's flags and files set, as far as the loader needs them to find files.
+
+import { join, resolve } from "node:path";
+import { readBlob } from "../../../loader/files/blobs.ts";
+import { isFile } from "../../../loader/files/project-files.ts";
+
+/** One of JMeter's flags with its value, such as `["-J", "threads=5"]`. */
+export type Flag = readonly [flag: string, value: string];
+
+export const FILE_FLAGS = ["-p", "-q", "-S"];
+
+export interface Properties {
+  readonly values: ReadonlyMap<string, string>;
+  /** Maps the path at which JMeter looks for each file to the path of its content. */
+  readonly files: ReadonlyMap<string, string>;
+}
+
+function entriesOf(file: string): [string, string][] {
+  const text = Buffer.from(readBlob(file, "It holds properties for JMeter.")).toString("latin1");
+  return Array.from(text.matchAll(/^[ \t]*([^\s#!=:]+)[ \t]*[=:][ \t]*(.*)/gm), ([, name, value]) => [name!, value!]);
+}
+
+/** @throws LoadswarmError PLAN_UNREADABLE */
+export function propertiesOf(flags: readonly Flag[], home: string, cwd: string): Properties {
+  const files = new Map<string, string>();
+  // JMeter prefers these files of the working directory to its own, so the user's replace those of an agent's JMeter.
+  for (const name of ["user.properties", "system.properties"]) {
+    const source = [join(cwd, name), join(home, "bin", name)].find(isFile);
+    if (source !== undefined && entriesOf(source).length > 0) files.set(join(cwd, name), source);
+  }
+  for (const [flag, value] of flags) if (FILE_FLAGS.includes(flag)) files.set(resolve(cwd, value), resolve(cwd, value));
+  const given = flags
+    .filter(([flag]) => flag === "-J")
+    .map(([, value]) => value.split(/=(.*)/s, 2) as [string, string]);
+  return { values: new Map([...[...files.values()].flatMap(entriesOf), ...given]), files };
+}

@@ -1,0 +1,69 @@
+// Finds what the threads of a plan share through the memory of one JVM, which several agents cannot share.
+
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { Layout } from "../plan/types.ts";
+import { type Element, propertyOf } from "./elements.ts";
+
+const MAX_LISTED = 5;
+
+/** These match the kind of an element. */
+const KINDS: readonly (readonly [RegExp, string])[] = [
+  [/^SyncTimer$/, "is a barrier"],
+  [/^CriticalSectionController$/, "is a lock"],
+  [/\.Fifo\w+Processor$/, "uses a queue"],
+  [/\.VariableThroughputTimer$/, "would give each agent the whole rate"],
+  [/\.\w*(CSV|Csv)\w*(DataSet|Data)\w*$|\.DirectoryListingConfig$/, "would give each agent all rows"],
+];
+
+/** These match a property or a script. */
+const CODE: readonly (readonly [RegExp, string])[] = [
+  [/\$\{__fifo\w+\(/, "uses a queue"],
+  [/\$\{__(CSVRead|StringFromFile|XPath)\(/, "would give each agent all rows"],
+  [/\bbsh\.shared\b/, "shares variables among threads"],
+  [
+    /\$\{__setProperty\(|\b(props|JMeterUtils|getJMeterProperties\(\))\.(put|putIfAbsent|setProperty|compute\w*|merge|remove)\b|\bprops(\[[^\]\n]*\]|\.\w+)\s*[-+]?=(?![=~])/,
+    "sets a property during the load",
+  ],
+];
+
+/** A setUp group may put one of these into a property, and each agent then gets a copy of it. */
+const CONCURRENT =
+  /\b(Atomic(Integer|Long)|\w*Blocking(Queue|Deque)|ConcurrentLinked\w+|CountDownLatch|CyclicBarrier|Semaphore|ReentrantLock)\b/;
+
+/** Returns one sentence for each such element. `scriptOf` returns the text of an element's script file. */
+export function sharedStateOf(
+  elements: readonly Element[],
+  { serial, groups }: Layout,
+  scriptOf: (element: Element) => string,
+): string[] {
+  const runsOnce = (group: Element | null): boolean =>
+    group !== null &&
+    (["SetupThreadGroup", "PostThreadGroup"].includes(group.kind) ||
+      (serial && !group.name.includes("${") && !groups.some(({ name }) => name === group.name)));
+  const reasonOf = (element: Element): string | undefined => {
+    const { kind, group, properties } = element;
+    const code = [...properties.map(([, value]) => value), scriptOf(element)].join("\n").replace(/^[ \t]*\/\/.*/gm, "");
+    const concurrent = /JSR223|BeanShell/.test(kind) ? CONCURRENT.exec(code)?.[0] : undefined;
+    if (concurrent !== undefined) return `uses ${concurrent}`;
+    // Every process evaluates the user-defined variables for itself, with the same result.
+    if (runsOnce(group) || kind === "TestPlan" || kind === "Arguments") return undefined;
+    if (propertyOf(element, "InterleaveControl.accrossThreads") === "true") return "takes turns among threads";
+    return (KINDS.find(([pattern]) => pattern.test(kind)) ?? CODE.find(([pattern]) => pattern.test(code)))?.[1];
+  };
+  const sentences = elements.flatMap((element) => {
+    const reason = reasonOf(element);
+    return reason === undefined ? [] : [`"${element.name}" (${element.place.file}:${element.place.line}) ${reason}`];
+  });
+  return [...new Set(sentences)];
+}
+
+/** @throws LoadswarmError PLAN_INVALID if there is any sentence */
+export function refuseSharedState(sentences: readonly string[]): void {
+  if (sentences.length === 0) return;
+  const more = sentences.length > MAX_LISTED ? `; and ${sentences.length - MAX_LISTED} more` : "";
+  throw new LoadswarmError(
+    "PLAN_INVALID",
+    `the plan would behave differently on more than one agent: ${sentences.slice(0, MAX_LISTED).join("; ")}${more}`,
+    "Run it on one agent, or add --per-process-locks if each agent may have its own. Properties of a setUp group reach all agents.",
+  );
+}

@@ -1,0 +1,47 @@
+// Runs `loadswarm jmeter` on agents that have none of the user's files.
+
+import assert from "node:assert/strict";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { it } from "node:test";
+import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
+import { startTarget } from "../../../engine/support.ts";
+import { AgentProcesses } from "../../../support/agents.ts";
+import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../../../support/cli.ts";
+import { JMETER } from "../../../support/jmeter.ts";
+import { csv, element, group, http, jmx } from "../../../support/jmx.ts";
+
+it("files travel, and the samples of all agents make one JTL file, a report and a verdict", JMETER, async (t) => {
+  await using target = await startTarget();
+  const folder = temporaryFolder();
+  const agents = new AgentProcesses();
+  t.after(() => Promise.resolve(agents.killAll()).then(() => rmSync(folder, { recursive: true })));
+  const path = (name) => join(folder, name);
+  const rows = Array.from({ length: 24 }, (_, i) => `row${i + 10}`);
+  writeFileSync(path("rows.csv"), `${rows.join("\n")}\n`);
+  writeFileSync(path("shop.properties"), "shop=north\n");
+  const request = http(target.url, "/${__P(shop)}/${row}");
+  writeFileSync(path("part.jmx"), jmx(element("TestFragmentController", "fragment", {}, request)));
+  const include = element("IncludeController", "part", { "IncludeController.includepath": "part.jmx" });
+  writeFileSync(
+    path("plan.jmx"),
+    jmx(group({ threads: "${__P(threads)}", loops: 3 }, csv("${__P(rows)}", "row"), include)),
+  );
+
+  const flags = ["--workers", "1", "--allow-scripts", "--jmeter", JMETER.home];
+  const start = (name, join) => agents.start({ env: { ...process.env, ...PRIVATE_FOLDERS }, name, join, flags });
+  const first = await start("first", []);
+  await start("second", [first.listen]);
+  await untilMembers(first.apiUrl, 2, 60_000);
+  const line = "jmeter -n -t @plan.jmx -Gthreads=8 -Jrows=@rows.csv -q @shop.properties -l @out/all.jtl -e -o @report";
+  const ours = ["--to", first.apiUrl, "--jmeter", JMETER.home, "--threshold", "http_reqs=count<24"];
+  const { code, stdout, stderr } = await loadswarm(...line.replaceAll("@", `${folder}/`).split(" "), ...ours);
+
+  assert.equal(code, 99, stdout + stderr);
+  const paths = rows.map((row) => `/north/${row}`);
+  assert.deepEqual(target.seen.toSorted(), paths);
+  const [header, ...lines] = readFileSync(path("out/all.jtl"), "utf8").trimEnd().split("\n");
+  assert.match(header, /^timeStamp,elapsed,label,/);
+  assert.deepEqual(lines.map((each) => /\/north\/row\d+/.exec(each)[0]).sort(), paths);
+  assert.equal(JSON.parse(readFileSync(path("report/statistics.json"), "utf8")).Total.sampleCount, 24);
+});

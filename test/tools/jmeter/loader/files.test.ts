@@ -1,0 +1,99 @@
+// Tests what the loader finds in a plan without JMeter: its elements, its files and what its threads share.
+
+import assert from "node:assert/strict";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { after, describe, it } from "node:test";
+import { LoadswarmError } from "../../../../node/common/errors.ts";
+import { filesInTexts, filesOfElements } from "../../../../node/tools/jmeter/loader/data-files.ts";
+import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
+import { sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
+import { temporaryFolder } from "../../../support/cli.ts";
+import { element, group, http, jmx, script } from "../../../support/jmx.ts";
+
+const cwd = temporaryFolder();
+after(() => rmSync(cwd, { recursive: true }));
+
+function write(name, content = "") {
+  mkdirSync(dirname(join(cwd, name)), { recursive: true });
+  writeFileSync(join(cwd, name), content);
+  return join(cwd, name);
+}
+
+const read = (text) => readElements(write("plans/plan.jmx", text), cwd, "");
+const include = (path) => element("IncludeController", "part", { "IncludeController.includepath": path });
+const disabled = (xml) => xml.replace(" testname", ' enabled="false" testname');
+
+describe("the XML of a plan", () => {
+  it("is refused with its line if it is broken, has entities or includes what it cannot", () => {
+    const plan = jmx(group({}));
+    assert.throws(() => read(plan.replace("</ThreadGroup>", "")), /plan\.jmx:\d+:1: this is not valid XML/);
+    assert.throws(() => read(plan.replace("\n", '\n<!DOCTYPE a [<!ENTITY b "c">]>')), /:2:1: .*entities/);
+    assert.throws(() => read("<html/>"), /not a JMeter plan/);
+    assert.throws(() => read(Buffer.from(plan, "utf16le")), /not text in UTF-8/);
+    assert.throws(() => read(jmx(include("none.jmx"))), /"part" includes none\.jmx, which is missing/);
+    assert.throws(() => read(jmx(include("plan.jmx"))), /includes itself/);
+  });
+
+  it("may have a DOCTYPE in the body of a request", () => {
+    const plan = jmx(script("BODY")).replace("BODY", "<![CDATA[<!DOCTYPE html>]]>");
+    assert.equal(read(plan).elements.length, 2);
+  });
+
+  it("gives elements or a LoadswarmError wherever it is cut or a character is missing", () => {
+    const plan = jmx(group({}, http("http://127.0.0.1:1", "/")));
+    for (let at = 0; at < plan.length; at += 13)
+      for (const text of [plan.slice(0, at), plan.slice(0, at) + plan.slice(at + 1)]) {
+        try {
+          assert.ok(read(text).files.size === 1);
+        } catch (error) {
+          assert.ok(error instanceof LoadswarmError, `${error} for ${text}`);
+        }
+      }
+  });
+});
+
+it("what threads share is found in fragments and script files, but not in setUp or in disabled elements", () => {
+  write("plans/part.jmx", jmx(disabled(element("TestFragmentController", "f", {}, element("SyncTimer", "wait")))));
+  const { elements } = read(
+    jmx(
+      group({ kind: "SetupThreadGroup" }, script('props.put("token", "a")')),
+      group({}, include("part.jmx"), script('if (props.get("a") == 1) {}'), element("JSR223Timer", "file")),
+      disabled(group({}, element("CriticalSectionController", "lock"))),
+    ),
+  );
+  const found = sharedStateOf(elements, { serial: false, groups: [] }, ({ name }) =>
+    name === "file" ? 'props["n"] = 1' : "",
+  );
+  assert.deepEqual(
+    found.map((sentence) => sentence.replace(/ \(.*\)/, "")),
+    ['"wait" is a barrier', '"file" sets a property during the load'],
+  );
+});
+
+describe("the files of a plan", () => {
+  const folders = { plan: join(cwd, "plans"), cwd };
+  for (const name of ["plans/u1.csv", "plans/u2.csv", "a.groovy", "data/body.json", "key.pem", "other.txt"])
+    write(name);
+  const named = (kind, value) => ({ element: "it", kind, property: "filename", value });
+  const names = (paths) => paths.map((path) => relative(cwd, path)).sort();
+
+  it("are looked for where JMeter looks", () => {
+    const files = [
+      named("CSVDataSet", "u${__threadNum}.csv"),
+      named("JSR223Sampler", "a.groovy"),
+      named("CSVDataSet", "${all}"),
+    ];
+    const { paths, open } = filesOfElements(files, folders);
+    assert.deepEqual([names(paths), open], [["a.groovy", "plans/u1.csv", "plans/u2.csv"], [files[2]]]);
+    assert.throws(
+      () => filesOfElements([named("CSVDataSet", "other.txt")], folders),
+      /"it" reads other\.txt, which is missing/,
+    );
+  });
+
+  it("include those that functions and scripts name, and no others", () => {
+    const texts = ["${__FileToString(${folder}/body.json,,)}", 'new File("key.pem"); new File("${name}.txt")'];
+    assert.deepEqual(names(filesInTexts(texts, { folder: "data" }, folders)), ["data/body.json", "key.pem"]);
+  });
+});
