@@ -52,10 +52,9 @@ export async function perCpuSecond(
   seconds: number,
   target: Target,
   pin: Pin,
-  more: object = {},
 ): Promise<number> {
   const scenario = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s`, flow };
-  const plan = JSON.stringify({ name: "baseline", target: target.urls.plain, scenarios: { one: scenario }, ...more });
+  const plan = JSON.stringify({ name: "baseline", target: target.urls.plain, scenarios: { one: scenario } });
   const file = write(target.folder, "plan.json", plan);
   const argv = pinned(pin, [process.execPath, join(root, "node/main.ts"), "run", file, "--workers", "1"]);
   const env = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/node") };

@@ -13,6 +13,7 @@ import { windowOf, WINDOWS } from "../../node/metrics/series/traces.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { requiredLevel } from "../../node/plan/required-level.ts";
 import "../../node/tools/table.ts";
+import { RequestEncoder } from "../../node/protocols/http/h1/request.ts";
 import { seriesFromWire, seriesToWire } from "../../node/wire/series.ts";
 
 const ID = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -78,6 +79,28 @@ describe("a tracer", () => {
     for (const value of [`00-${ID}-00f067aa0ba902b7-02`, `00-${"0".repeat(32)}-00f067aa0ba902b7-01`, "<b>", ""])
       assert.equal(idOf(value), null, value);
   });
+});
+
+it("a traced HTTP/1.1 request is the plain one and one more header, whatever its step sent before", () => {
+  const [encoder, step, headers] = [new RequestEncoder("h"), {}, ["a", "b"]];
+  for (const [i, [path, body]] of [
+    ["/", null],
+    ["/", null],
+    ["/x", null],
+    ["/x", "ab"],
+    ["/x", "ü"],
+  ].entries()) {
+    const request = { method: "POST", path, body, headers, step };
+    const plain = new RequestEncoder("h").encode(request);
+    const line = `traceparent: ${i}\r\n`;
+    const expected = {
+      ...plain,
+      head: plain.head.replace("content-length", `${line}$&`),
+      sizeBytes: plain.sizeBytes + line.length,
+    };
+    assert.deepEqual(encoder.encode({ ...request, traceparent: String(i) }), expected);
+  }
+  assert.equal(encoder.encode({ method: "POST", path: "/ x", body: null, headers, step, traceparent: "1" }), null);
 });
 
 describe("the settings of trace", () => {

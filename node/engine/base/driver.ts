@@ -129,7 +129,7 @@ export interface Peer {
  */
 export interface Exchange {
   /** The session sets this if the request was sampled, so that whatever finds a failure later can name its trace. */
-  traceId?: string;
+  traceId?: string | undefined;
   /** The response status, or 0 if there was no response. */
   readonly status: number;
   /** The kind of error, or null if a complete response arrived, whatever its status. */

@@ -128,10 +128,11 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const operation = this.#operation!;
     const request = this.#request!;
     const { tracer } = this.#context;
-    const traceId = tracer !== undefined && operation.isTraced ? tracer.sampledIdOf(request, exchange) : null;
-    if (traceId !== null) exchange.traceId = traceId;
+    if (tracer === undefined || !operation.isTraced) return operation.record(request, exchange, this.#intendedMs);
+    // Every exchange gets the field, because code that sees objects of two shapes is slower.
+    exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
     const isFailed = operation.record(request, exchange, this.#intendedMs);
-    if (traceId !== null) tracer!.record(operation, exchange, isFailed);
+    if (exchange.traceId !== undefined) tracer.record(operation, exchange, isFailed);
     return isFailed;
   }
 

@@ -22,6 +22,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   firstByteMs = 0;
   endMs = 0;
   bytesSent = 0;
+  traceId: string | undefined = undefined;
   bytesReceived = 0;
   bodyBytes = 0;
   before: Expiring | null = null;

@@ -30,6 +30,8 @@ interface StepParts extends StepFacts {
   path: string | null;
   body: Body | null;
   message: Message | null;
+  /** The most recent request that had a `traceparent`, whose value goes between the two texts. */
+  traced: (Message & { path: string; source: Body | null; start: string; end: string }) | null;
 }
 
 /** Encodes the requests to one origin. */
@@ -53,8 +55,7 @@ export class RequestEncoder {
     const { path, body } = request;
     const common = this.#steps.of(request);
     if (common === null) return null;
-    if (request.traceparent !== undefined)
-      return IS_PATH.test(path) ? messageOf(common, path, body, `traceparent: ${request.traceparent}\r\n`) : null;
+    if (request.traceparent !== undefined) return tracedMessageOf(common, path, body, request.traceparent);
     if (common.path === path && common.body === body) {
       // A request that is encoded twice is probably constant, so it is converted to a buffer and cached.
       if (common.message !== null && typeof common.message.head !== "string") return common.message;
@@ -118,6 +119,7 @@ export class RequestEncoder {
       path: null,
       body: null,
       message: null,
+      traced: null,
     };
   }
 }
@@ -137,16 +139,32 @@ function keyOf(name: string): string | null {
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
-function messageOf(common: StepParts, path: string, body: Body | null, ownFields = ""): Message | null {
+function messageOf(common: StepParts, path: string, body: Body | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
   const length = sizeOf(body);
   if (contentLength >= 0 && contentLength !== length) return null;
   const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
-  const head = `${before}${path}${after}${ownFields}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
+  const head = `${before}${path}${after}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
   const sizeBytes = head.length + length;
   // If the body has as many bytes as characters, it is ASCII and can go into the same write as the headers.
   if (typeof body === "string" && length === body.length) return { head: head + body, body: null, sizeBytes, closes };
   return { head, body: length === 0 ? null : piecesOf(body), sizeBytes, closes };
+}
+
+function tracedMessageOf(common: StepParts, path: string, source: Body | null, value: string): Message | null {
+  if (common.traced === null || common.traced.path !== path || common.traced.source !== source) {
+    const plain = IS_PATH.test(path) ? messageOf(common, path, source) : null;
+    if (plain === null) return null;
+    // `join` makes a flat string, whereas V8 would walk the pieces of a concatenated one for every write.
+    const at = common.before.length + path.length + common.after.length;
+    const head = plain.head as string;
+    const start = [head.slice(0, at), "traceparent: "].join("");
+    const end = ["\r\n", head.slice(at)].join("");
+    const sizeBytes = plain.sizeBytes - head.length + start.length + end.length;
+    common.traced = { head, body: plain.body, sizeBytes, closes: plain.closes, path, source, start, end };
+  }
+  const { start, end, body, sizeBytes, closes } = common.traced;
+  return { head: start + value + end, body, sizeBytes: sizeBytes + value.length, closes };
 }
 
 function inBytes(message: Message | null): Message | null {
