@@ -33,7 +33,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
   traces      Compare the CPU time of a bare GET with and without a traceparent.
-              --rounds 5  --seconds 10
+              --rounds 5  --requests 500000  --from DIR also compares the plain GET with the checkout in DIR.
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
   think       Show the times that are reported for 10,000 VUs that think for a second between requests.
@@ -87,10 +87,10 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  // These two benchmarks read their own options.
+  // These benchmarks read their own options.
   args: process.argv
     .slice(2)
-    .filter((arg, i) => !["swarm", "dashboards"].includes(process.argv[2]!) || i === 0 || arg === "--help"),
+    .filter((arg, i) => !["swarm", "dashboards", "traces"].includes(process.argv[2]!) || i === 0 || arg === "--help"),
   options: {
     only: { type: "string" },
     tools: { type: "string" },
