@@ -102,8 +102,8 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
   reporter, which is one of its agents, gathers the swarm's results with each push, or every 15 s for the largest plans without
   thresholds. Agents of 0.4 push no totals.
 - **Histograms** come from the same sketches as the summary, and can be summed over agents.
-- **Exemplars** of the request durations have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
-  and of its slowest in every five seconds. Remote write and OTLP carry them, and the latency panel shows them. Prometheus
+- **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
+  and of its slowest in every five seconds. The latency panel shows them. Prometheus
   needs \`--enable-feature=exemplar-storage\`.
 - **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes. An agent that
   leaves gracefully marks its series as stale.
