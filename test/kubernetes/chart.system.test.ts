@@ -173,6 +173,18 @@ describe("the Helm chart", { skip }, () => {
     assert.equal(configOf(actual)["LOADSWARM_PYTHON"], /LOADSWARM_PYTHON=(\S+)/.exec(dockerfile)![1]);
   });
 
+  it("gives the agents the image and the JMeter that `up --jmeter` gives them", async () => {
+    const made = objectsOf((await runCli(["up", "k8s://loadswarm", "--jmeter", "--dry-run"])).out);
+    const home = /LOADSWARM_JMETER=(\S+)/.exec(readFileSync(join(K8S, "../Dockerfile"), "utf8"))![1];
+    for (const objects of [made, templated({ jmeter: { enabled: true } })]) {
+      assert.match(agentOf(objects)["image"], /^loadswarm-jmeter:/);
+      const { LOADSWARM_JMETER, LOADSWARM_ALLOW_SCRIPTS } = configOf(objects);
+      assert.deepEqual([LOADSWARM_JMETER, LOADSWARM_ALLOW_SCRIPTS], [home, "true"]);
+    }
+    assert.throws(() => templated({ jmeter: { enabled: true }, locust: { enabled: true } }), /one image that has both/);
+    assert.match((await runCli(["up", "k8s://a", "--jmeter", "--locust", "--dry-run"])).err, /serves both/);
+  });
+
   it("puts the values for scripts and the API where they belong", () => {
     const ingress = { enabled: true, className: "c", tlsSecret: "s", annotations: { a: "b" } };
     const objects = templated({

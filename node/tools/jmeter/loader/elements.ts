@@ -59,7 +59,8 @@ export function readElements(plan: string, cwd: string, prefix: string): Element
       for (const [i, node] of children.entries()) {
         const kind = node.tagName;
         const name = node.getAttribute("testname") ?? "";
-        if (kind === "hashTree" || (node.getAttribute("enabled") === "false" && !isReachable(kind, name))) continue;
+        const isEnabled = (node.getAttribute("enabled") ?? "true").toLowerCase() === "true";
+        if (kind === "hashTree" || !(isEnabled || isReachable(kind, name))) continue;
         const element = { kind, name, place: placeOf(file, node), group: outer, properties: propertiesOf(node) };
         found.elements.push(element);
         if (kind === "IncludeController") include(element, [...including, file]);

@@ -47,7 +47,8 @@ export function sharedStateOf(
     if (concurrent !== undefined) return `uses ${concurrent}`;
     // Every process evaluates the user-defined variables for itself, with the same result.
     if (runsOnce(group) || kind === "TestPlan" || kind === "Arguments") return undefined;
-    if (propertyOf(element, "InterleaveControl.accrossThreads") === "true") return "takes turns among threads";
+    if (propertyOf(element, "InterleaveControl.accrossThreads").toLowerCase() === "true")
+      return "takes turns among threads";
     return (KINDS.find(([pattern]) => pattern.test(kind)) ?? CODE.find(([pattern]) => pattern.test(code)))?.[1];
   };
   const sentences = elements.flatMap((element) => {
