@@ -39,9 +39,11 @@ public final class Elements {
     Sequence sequence = user.group.sequences.get(node);
     if (sequence != null && node instanceof CSVDataSet csv) return new Rows((CSVDataSet) csv.clone(), sequence, user);
     if (sequence != null && node instanceof CounterConfig counter) return new Counter(counter, sequence, user);
-    if (sequence != null && node instanceof ThroughputController own) return new Quota((TestElement) own.clone(), sequence, user);
+    if (sequence != null && node instanceof ThroughputController own)
+      return new Quota((TestElement) own.clone(), sequence, user);
     if (user.group.scenario < 0) return node;
-    if (node instanceof PreciseThroughputTimer timer) return new PreciseTimer((PreciseThroughputTimer) timer.clone(), user);
+    if (node instanceof PreciseThroughputTimer timer)
+      return new PreciseTimer((PreciseThroughputTimer) timer.clone(), user);
     boolean isForAllThreads = node instanceof ConstantThroughputTimer timer && timer.getCalcMode() > 0;
     return isForAllThreads ? new ConstantTimer((ConstantThroughputTimer) ((TestElement) node).clone(), user) : node;
   }
@@ -75,21 +77,25 @@ public final class Elements {
       for (int i = 0; i < names.length && i < values.length; i++) variables().put(names[i].trim(), values[i]);
       if (values.length > 0) return;
       if (csv.getStopThread()) throw new JMeterStopThreadException("End of file: " + csv.getFilename());
-      for (String name : names) variables().put(name.trim(), JMeterUtils.getPropDefault("csvdataset.eofstring", "<EOF>"));
+      for (String name : names)
+        variables().put(name.trim(), JMeterUtils.getPropDefault("csvdataset.eofstring", "<EOF>"));
     }
 
     private void open() {
       TestBeanHelper.prepare(csv);
       String file = csv.getFilename().trim();
       sequence.checkFile(file);
-      String delimiter = csv.getDelimiter().isEmpty() ? "," : csv.getDelimiter().equals("\\t") ? "\t" : csv.getDelimiter();
+      String delimiter = csv.getDelimiter().isEmpty() ? ","
+          : csv.getDelimiter().equals("\\t")          ? "\t"
+                                                      : csv.getDelimiter();
       boolean hasNames = csv.getVariableNames() != null && !csv.getVariableNames().isEmpty();
       boolean hasHeader = !hasNames || csv.isIgnoreFirstLine();
       Object key = Arrays.asList(file, csv.getFileEncoding(), delimiter, csv.getQuotedData(), hasHeader);
       Table table = TABLES.computeIfAbsent(key, unused -> read(file, delimiter, hasHeader));
       rows = table.rows;
       try {
-        names = hasNames ? JOrphanUtils.split(csv.getVariableNames(), ",") : CSVSaveService.csvSplitString(table.header, delimiter.charAt(0));
+        names = hasNames ? JOrphanUtils.split(csv.getVariableNames(), ",")
+                         : CSVSaveService.csvSplitString(table.header, delimiter.charAt(0));
       } catch (IOException error) {
         throw new UncheckedIOException(error);
       }
@@ -101,8 +107,11 @@ public final class Elements {
       Table table = new Table(server.reserveFile(file, csv.getFileEncoding(), alias, hasHeader), new ArrayList<>());
       try {
         if (csv.getQuotedData())
-          for (String[] row; (row = server.getParsedLine(alias, false, false, delimiter.charAt(0))).length > 0; ) table.rows.add(row);
-        else for (String line; (line = server.readLine(alias, false)) != null; ) table.rows.add(JOrphanUtils.split(line, delimiter, false));
+          for (String[] row; (row = server.getParsedLine(alias, false, false, delimiter.charAt(0))).length > 0;)
+            table.rows.add(row);
+        else
+          for (String line; (line = server.readLine(alias, false)) != null;)
+            table.rows.add(JOrphanUtils.split(line, delimiter, false));
         server.closeFile(alias);
       } catch (IOException error) {
         throw new Main.Refusal(file + " cannot be read: " + error.getMessage());
@@ -266,7 +275,7 @@ public final class Elements {
     }
   }
 
-  /** All agents draw the same random arrivals for a group. They belong to the threads that run at their time, in turn. */
+  /** All agents draw the same random arrivals. These belong to the threads that run at their time, in turn. */
   static final class Arrivals {
     /** The threads that run are listed anew after this time of the group. */
     private static final int LIST_EVERY_MS = 100;
@@ -282,7 +291,8 @@ public final class Elements {
       this.group = group;
       Long seed = timer.getRandomSeed();
       long shared = seed == null || seed == 0 ? 2 * (group.worker.seed + group.number) + 1 : seed;
-      events = new ConstantPoissonProcessGenerator(perSecond, timer.getBatchSize(), timer.getBatchThreadDelay(), timer, shared, false);
+      events = new ConstantPoissonProcessGenerator(
+          perSecond, timer.getBatchSize(), timer.getBatchThreadDelay(), timer, shared, false);
     }
 
     double next(double rate) {
@@ -299,7 +309,8 @@ public final class Elements {
           listed = (long) atMs / LIST_EVERY_MS;
           active = group.schedule.activeAt(listed * LIST_EVERY_MS);
         }
-        int thread = active.length == 0 ? (int) (number % group.schedule.threads) : active[(int) (number % active.length)];
+        int thread =
+            active.length == 0 ? (int) (number % group.schedule.threads) : active[(int) (number % active.length)];
         if (Arrays.binarySearch(owned, thread) >= 0) return atMs;
       }
     }

@@ -66,7 +66,8 @@ final class Group {
   /** Returns the `ThreadGroup` of plan/types.ts. */
   Object describe(Schedule of) {
     long count = pools.size() - (loops == null ? 0 : 1);
-    var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly", endsEarly, "sequences", count);
+    var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly",
+        endsEarly, "sequences", count);
     if (of.loops > 0) group.put("loops", of.loops);
     if (of.endMs != Schedule.NEVER) group.put("endMs", of.endMs);
     return group;
@@ -98,7 +99,7 @@ final class Group {
 
   Main.Refusal changed() {
     return new Main.Refusal("the threads, loops or times of the thread group " + element.getName()
-        + " have changed since the plan was read, so they cannot be divided; pass the properties that they use with -J");
+        + " have changed since the plan was read, so they cannot be divided; pass their properties with -J");
   }
 
   void own(JsonNode next) {
@@ -142,7 +143,8 @@ final class Group {
   /** Counts the loops that are left when the run ends. */
   void dropAll() {
     if (loops == null) return;
-    for (int thread : loops.held()) drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? "max_duration" : "stopped");
+    for (int thread : loops.held())
+      drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? "max_duration" : "stopped");
   }
 
   private void count(double nowMs) {

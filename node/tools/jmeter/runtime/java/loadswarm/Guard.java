@@ -58,7 +58,8 @@ final class Guard extends ProxySelector {
   @Override
   public List<Proxy> select(URI uri) {
     // A name with an underscore is no host for the URI's parser.
-    check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""), false);
+    check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""),
+        false);
     return usual.select(uri);
   }
 
@@ -70,7 +71,8 @@ final class Guard extends ProxySelector {
   private void check(String host, boolean hasResponded) {
     boolean isListed = names.contains(plain(host));
     List<InetAddress> addresses = resolve(host);
-    if (addresses.isEmpty() ? isListed || !hasResponded : addresses.stream().allMatch(one -> allows(one, isListed))) return;
+    if (addresses.isEmpty() ? isListed || !hasResponded : addresses.stream().allMatch(one -> allows(one, isListed)))
+      return;
     REFUSED.add(host);
     throw new Refused(host);
   }

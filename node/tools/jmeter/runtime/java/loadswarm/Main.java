@@ -41,7 +41,8 @@ public final class Main {
 
   static String reasonOf(Throwable error) {
     Throwable cause = Objects.requireNonNullElse(ExceptionUtils.getRootCause(error), error);
-    if (cause instanceof com.thoughtworks.xstream.mapper.CannotResolveClassException || cause instanceof ClassNotFoundException)
+    if (cause instanceof com.thoughtworks.xstream.mapper.CannotResolveClassException
+        || cause instanceof ClassNotFoundException)
       return "the plan needs the class " + cause.getMessage() + ", and no plug-in of this JMeter has it";
     return cause instanceof Refusal ? cause.getMessage() : cause.toString();
   }

@@ -38,7 +38,6 @@ final class Pool {
     to[thread] = end;
     open.add(thread);
     isLimited = false;
-    notifyAll();
     return true;
   }
 
@@ -71,6 +70,10 @@ final class Pool {
     return isLowered;
   }
 
+  synchronized boolean allows(long round) {
+    return round < limit;
+  }
+
   synchronized boolean isLimited() {
     return isLimited;
   }
@@ -87,6 +90,11 @@ final class Pool {
     long round = next[thread]++;
     if (has(thread)) open.add(thread);
     return thread + threads * round;
+  }
+
+  /** Returns the number that `takeLowest` would, or a negative value. */
+  synchronized long lowest() {
+    return open.isEmpty() ? NONE_LEFT : open.first() + threads * next[open.first()];
   }
 
   /** In a single process the numbers then count up, as they do in JMeter. */

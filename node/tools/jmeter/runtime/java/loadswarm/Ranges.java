@@ -13,7 +13,6 @@ final class Ranges {
   private long applied;
   boolean isDealt;
   boolean handsOver;
-  volatile boolean isInSwarm;
 
   Ranges(List<Group> groups) {
     for (Group group : groups) {
@@ -30,19 +29,21 @@ final class Ranges {
 
   void apply(JsonNode message) {
     handsOver = message.path("handsOver").asBoolean();
-    isInSwarm = message.path("isInSwarm").asBoolean();
     if (!isDealt) deal(message.get("dealt"));
     for (JsonNode order : message.path("orders")) {
       if (order.get("sequence").asLong() <= applied) continue;
       applied = order.get("sequence").asLong();
-      for (JsonNode range : order.get("release")) release(range.get("pool").asInt(), range.get("vu").asInt());
+      for (JsonNode range : order.get("release"))
+        if (!isNeededForLoop(range)) release(range.get("pool").asInt(), range.get("vu").asInt());
       boolean isAwaited = order.get("release").size() + order.get("add").size() > 0;
       // JSON has null in place of Infinity.
-      for (int i = 0; i < pools.size(); i++) isAwaited |= pools.get(i).setLimit(order.get("limits").get(i).asLong(Long.MAX_VALUE));
+      for (int i = 0; i < pools.size(); i++)
+        isAwaited |= pools.get(i).setLimit(order.get("limits").get(i).asLong(Long.MAX_VALUE));
       for (JsonNode range : order.get("add")) {
         int pool = range.get("pool").asInt();
         int thread = range.get("vu").asInt();
-        if (pools.get(pool).add(thread, range.get("from").asLong(), range.get("to").asLong())) owners.get(pool).revive(thread);
+        if (pools.get(pool).add(thread, range.get("from").asLong(), range.get("to").asLong()))
+          owners.get(pool).revive(thread);
         else released.add(range);
       }
       if (isAwaited) Worker.reportSoon();
@@ -60,11 +61,25 @@ final class Ranges {
     List<Object> given = List.copyOf(released);
     released.clear();
     List<Boolean> isLimited = pools.stream().map(Pool::isLimited).toList();
-    return Link.object("applied", applied, "held", held, "released", given, "isLimited", isLimited, "isIdle", isIdle && !isLast);
+    return Link.object(
+        "applied", applied, "held", held, "released", given, "isLimited", isLimited, "isIdle", isIdle && !isLast);
+  }
+
+  /**
+   * A thread keeps its sequences until it has finished a loop that it has counted, and the core then asks again. A
+   * range that begins at the limit cannot wait, because the backup may have taken it over.
+   */
+  private boolean isNeededForLoop(JsonNode range) {
+    Pool pool = pools.get(range.get("pool").asInt());
+    Group group = owners.get(range.get("pool").asInt());
+    boolean isInLoop = group.loops != null && group.users.containsKey(range.get("vu").asInt());
+    return isInLoop && pool != group.loops && pool.allows(range.get("from").asLong());
   }
 
   private void deal(JsonNode stripe) {
-    for (Pool pool : pools) for (int thread = 0; thread < pool.threads; thread++) if (owns(stripe, thread)) pool.deal(thread);
+    for (Pool pool : pools)
+      for (int thread = 0; thread < pool.threads; thread++)
+        if (owns(stripe, thread)) pool.deal(thread);
     isDealt = true;
     Worker.reportSoon();
   }

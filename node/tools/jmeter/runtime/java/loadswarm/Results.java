@@ -35,9 +35,11 @@ final class Results {
 
   static Map<String, Object> startAndEndOfFile() {
     SampleSaveConfiguration format = SampleSaveConfiguration.staticConfig();
-    String xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testResults version=\"" + SaveService.getVERSION() + "\">\n";
+    String xml =
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testResults version=\"" + SaveService.getVERSION() + "\">\n";
     if (format.saveAsXml()) return Link.object("header", xml, "footer", "\n</testResults>\n");
-    return Link.object("header", format.saveFieldNames() ? CSVSaveService.printableFieldNamesToString(format) + "\n" : "", "footer", "");
+    return Link.object("header",
+        format.saveFieldNames() ? CSVSaveService.printableFieldNamesToString(format) + "\n" : "", "footer", "");
   }
 
   void loopStarted(int scenario) {
@@ -65,7 +67,8 @@ final class Results {
   synchronized List<Object> drain() {
     sendLines();
     List<Object> all = new ArrayList<>();
-    tallies.forEach((key, tally) -> all.add(Link.object("key", key, "values", tally.times, "sent", tally.sent, "received", tally.received)));
+    tallies.forEach((key, tally) ->
+        all.add(Link.object("key", key, "values", tally.times, "sent", tally.sent, "received", tally.received)));
     tallies = new HashMap<>();
     return all;
   }
@@ -99,7 +102,8 @@ final class Results {
     }
     String method = result instanceof HTTPSampleResult http ? http.getHTTPMethod() : null;
     String error = result.isSuccessful() ? null : clipped(result.getResponseMessage());
-    Tally tally = add(result.getTime(), "sample", scenario, label, clipped(method), clipped(result.getResponseCode()), error, failure);
+    Tally tally = add(result.getTime(), "sample", scenario, label, clipped(method), clipped(result.getResponseCode()),
+        error, failure);
     tally.sent += result.getSentBytes();
     tally.received += result.getBytesAsLong();
   }
@@ -139,7 +143,8 @@ final class Results {
           result.setAllThreads((int) Math.round(result.getAllThreads() / group.worker.shareOf(null)));
         }
         if (writesFile) write(event);
-        if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0 && result.getHeadersSize() > 0)
+        if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0
+            && result.getHeadersSize() > 0)
           Guard.checkResponded(result.getURL().getHost());
       } catch (IOException error) {
         group.worker.died(group, error);

@@ -110,7 +110,8 @@ final class Schedule {
     long delayMs = isTimed ? 1000 * stock.getDelay() : 0;
     long durationMs = 1000 * stock.getDuration();
     if (isTimed && threads > 0 && (delayMs < 0 || durationMs <= 0))
-      throw new Main.Refusal("the thread group " + group.getName() + " has a scheduler, but no valid delay and duration");
+      throw new Main.Refusal(
+          "the thread group " + group.getName() + " has a scheduler, but no valid delay and duration");
     double rampMs = 1000.0 * Math.max(0, stock.getRampUp());
     Arrays.setAll(startsMs, thread -> delayMs + Math.round(thread * rampMs / threads));
     Arrays.fill(endsMs, isTimed ? delayMs + durationMs : NEVER);

@@ -47,7 +47,8 @@ final class Script {
   private final Set<String> languages = new TreeSet<>();
   private boolean hasVaryingVariables;
 
-  Script(File file) throws IOException, ReflectiveOperationException, org.apache.jmeter.exceptions.IllegalUserActionException {
+  Script(File file)
+      throws IOException, ReflectiveOperationException, org.apache.jmeter.exceptions.IllegalUserActionException {
     FileServer.getFileServer().setBaseForScript(file);
     HashTree written = SaveService.loadTree(file);
     @SuppressWarnings("deprecation")
@@ -56,7 +57,8 @@ final class Script {
     model.addSubTree(written, root);
     for (var controller : search(written, ReplaceableController.class)) controller.resolveReplacementSubTree(root);
     tree = JMeter.convertSubTree(written, true);
-    if (tree.isEmpty() || !(tree.getArray()[0] instanceof TestPlan plan)) throw new Main.Refusal("the file has no enabled test plan");
+    if (tree.isEmpty() || !(tree.getArray()[0] instanceof TestPlan plan))
+      throw new Main.Refusal("the file has no enabled test plan");
     compile();
     isSerial = plan.isSerialized();
     findGroups(plan);
@@ -77,7 +79,8 @@ final class Script {
 
   /** Returns the text of a property without calling its functions. */
   static String written(JMeterProperty property) {
-    return property.getObjectValue() instanceof CompoundVariable text ? text.getRawParameters() : property.getStringValue();
+    return property.getObjectValue() instanceof CompoundVariable text ? text.getRawParameters()
+                                                                      : property.getStringValue();
   }
 
   /** An engine takes seconds to start, and Groovy does not start at all on a Java that is too new for it. */
@@ -104,16 +107,18 @@ final class Script {
   Map<String, Object> describe() {
     List<Object> files = new ArrayList<>();
     for (TestElement element : search(tree, TestElement.class))
-      if (!(element instanceof ResultCollector || element instanceof ResultSaver || element instanceof AbstractThreadGroup))
+      if (!(element instanceof ResultCollector || element instanceof ResultSaver
+              || element instanceof AbstractThreadGroup))
         listFiles(element, element.propertyIterator(), files);
     List<String> local = new ArrayList<>();
     for (Sequence one : sequences.values()) {
       boolean isOpenEnded = load.stream().anyMatch(group -> one.uses.containsKey(group) && !one.isKnownFor(group));
-      if (one.singleUseFile != null && !one.isPerThread && isOpenEnded && teardown.stream().anyMatch(one.uses::containsKey))
+      if (one.singleUseFile != null && !one.isPerThread && isOpenEnded
+          && teardown.stream().anyMatch(one.uses::containsKey))
         local.add("a tearDown group continues in " + one.singleUseFile + " where the load has stopped");
     }
-    return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables", variables(),
-        "local", local, "results", Results.startAndEndOfFile());
+    return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables",
+        variables(), "local", local, "results", Results.startAndEndOfFile());
   }
 
   /** Returns the user-defined variables, with which every thread starts. */
@@ -134,7 +139,9 @@ final class Script {
     tree.traverse(new PreCompiler() {
       @Override
       public void addNode(Object node, HashTree subTree) {
-        Arguments variables = node instanceof TestPlan plan ? plan.getArguments() : node instanceof Arguments own ? own : null;
+        Arguments variables = node instanceof TestPlan plan ? plan.getArguments()
+            : node instanceof Arguments own                 ? own
+                                                            : null;
         if (variables != null) hasVaryingVariables |= VARYING.matcher(variables.getArgumentsAsMap().toString()).find();
         Elements.CounterFunction.created = new ArrayList<>();
         super.addNode(node, subTree);
@@ -153,13 +160,16 @@ final class Script {
     for (AbstractThreadGroup element : search.getSearchResults()) {
       ListedHashTree own = (ListedHashTree) search.getSubTree(element);
       own.add(element, shared);
-      List<Group> groups = element instanceof SetupThreadGroup ? setup : element instanceof PostThreadGroup ? teardown : load;
+      List<Group> groups = element instanceof SetupThreadGroup ? setup
+          : element instanceof PostThreadGroup                 ? teardown
+                                                               : load;
       groups.add(new Group(element, own, groups.size() + 1));
     }
     for (Group group : load) group.schedule = new Schedule(group.element);
     load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
     load.removeAll(empty);
-    if (load.isEmpty()) throw new Main.Refusal("the plan has no enabled thread group with threads and loops, besides setUp and tearDown");
+    if (load.isEmpty())
+      throw new Main.Refusal("the plan has no enabled thread group with threads and loops, besides setUp and tearDown");
     if (isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
       while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0) leading.add(load.remove(0));
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
@@ -179,9 +189,11 @@ final class Script {
         function.sequence.isUsedBy(group, false);
       }
       group.endsEarly |= element instanceof ResultAction
-          || (element instanceof TestAction action && Set.of(TestAction.STOP, TestAction.STOP_NOW).contains(action.getAction()));
+          || (element instanceof TestAction action
+              && Set.of(TestAction.STOP, TestAction.STOP_NOW).contains(action.getAction()));
       if (element instanceof JSR223TestElement) noteLanguage(element.getPropertyAsString("scriptLanguage"));
-      if (element instanceof IncludeController include && parent.getTree(node).isEmpty() && !include.getIncludePath().isBlank())
+      if (element instanceof IncludeController include && parent.getTree(node).isEmpty()
+          && !include.getIncludePath().isBlank())
         throw new Main.Refusal("the fragment " + include.getIncludePath() + " is missing, empty or cannot be loaded");
       JMeterProperty domain = element.getProperty("HTTPSampler.domain");
       // A property that is not set gives 1, and setup may set it later.
@@ -200,7 +212,8 @@ final class Script {
     if (element.getClass() == CSVDataSet.class) return rowsOf(group, element);
     if (element.getClass() == CounterConfig.class) {
       CounterConfig counter = (CounterConfig) element;
-      return counter.isPerUser() && counter.isResetOnThreadGroupIteration() ? null : sequence(id.get(), counter.isPerUser());
+      return counter.isPerUser() && counter.isResetOnThreadGroupIteration() ? null
+                                                                            : sequence(id.get(), counter.isPerUser());
     }
     if (element.getClass() != ThroughputController.class) return null;
     ThroughputController controller = (ThroughputController) element;
@@ -233,7 +246,8 @@ final class Script {
     while (properties.hasNext()) {
       JMeterProperty property = properties.next();
       if (property instanceof MultiProperty nested) listFiles(element, nested.iterator(), files);
-      else if (FILE_PROPERTY.matcher(property.getName()).matches() && !(property instanceof BooleanProperty) && !written(property).isBlank())
+      else if (FILE_PROPERTY.matcher(property.getName()).matches() && !(property instanceof BooleanProperty)
+          && !written(property).isBlank())
         files.add(Link.object("element", element.getName(), "kind", element.getClass().getSimpleName(),
             "property", property.getName(), "value", property.getStringValue()));
     }

@@ -1,14 +1,23 @@
-// Numbers the uses of one data file, counter or throughput controller from 0, so that no number is used twice in the swarm.
+// Numbers the uses of one data file, counter or throughput controller from 0, each at most once in the swarm.
 //
-// Setup uses the first numbers. Each group of the load has a pool of its own, whose numbers are mapped to later ones: a
-// group whose use is known gets a block of that size, and the others take turns in all that follows.
+// Setup uses the first numbers. Then each group whose use is known gets a block, in which a number follows from the
+// thread and its loop. The other groups take turns in all later numbers, each through a pool of its own.
 
 package loadswarm;
 
 import java.util.*;
 
 final class Sequence {
-  private record Part(Pool pool, long offset, long stride, boolean isKnown) {}
+  private record Part(Pool pool, long offset, long stride) {
+    long numberOf(long taken) {
+      return offset + taken / pool.threads * stride + taken % pool.threads;
+    }
+
+    long lowest() {
+      long number = pool.lowest();
+      return number < 0 ? Long.MAX_VALUE : numberOf(number);
+    }
+  }
 
   /** If true, each thread counts from 0 for itself. The pool then only lets a thread continue on another agent. */
   final boolean isPerThread;
@@ -17,8 +26,10 @@ final class Sequence {
   /** This is set if the sequence numbers the rows of a file that is not recycled. */
   String singleUseFile;
   private final Map<Group, Part> parts = new HashMap<>();
+  /** The first number of each block. */
+  private final Map<Group, Long> blocks = new HashMap<>();
   private long knownTotal;
-  private long first;
+  private volatile long first;
   private long next;
   private String file;
 
@@ -35,17 +46,19 @@ final class Sequence {
   }
 
   void divide(List<Group> load) {
-    List<Group> groups = load.stream().filter(uses::containsKey).toList();
-    long stride = groups.stream().filter(group -> !isKnownFor(group)).mapToLong(group -> group.schedule.threads).sum();
-    long offset = 0;
-    for (boolean isKnown : new boolean[] {true, false}) {
-      knownTotal = offset;
-      for (Group group : groups) {
-        if (isKnownFor(group) != isKnown) continue;
-        long threads = group.schedule.threads;
-        parts.put(group, new Part(group.addPool(Pool.SEQUENCE_LENGTH), offset, isKnown ? threads : stride, isKnown));
-        offset += isKnown ? threads * group.schedule.loops * uses.get(group) : threads;
-      }
+    List<Group> others = new ArrayList<>();
+    for (Group group : load) {
+      if (!uses.containsKey(group)) continue;
+      if (isKnownFor(group)) {
+        blocks.put(group, knownTotal);
+        knownTotal += (long) group.schedule.threads * group.schedule.loops * uses.get(group);
+      } else others.add(group);
+    }
+    long stride = others.stream().mapToLong(group -> group.schedule.threads).sum();
+    long offset = knownTotal;
+    for (Group group : others) {
+      parts.put(group, new Part(group.addPool(Pool.SEQUENCE_LENGTH), offset, stride));
+      offset += group.schedule.threads;
     }
   }
 
@@ -62,26 +75,30 @@ final class Sequence {
   /** Threads that took turns in different files would each skip rows. */
   synchronized void checkFile(String name) {
     if (!isPerThread && file != null && !file.equals(name))
-      throw new Main.Refusal("one CSV Data Set Config names both " + file + " and " + name + ", which cannot be divided");
+      throw new Main.Refusal(
+          "one CSV Data Set Config names both " + file + " and " + name + ", which cannot be divided");
     file = name;
   }
 
   long take(User user) {
+    Group group = user.group;
+    Long block = blocks.get(group);
+    if (block == null) return user.await(this, () -> tryToTake(user));
+    long use = user.loop * uses.get(group) + user.count(this);
+    return isPerThread ? use : first + block + use * group.schedule.threads + user.number;
+  }
+
+  /** Returns a negative value if this agent has no number for the thread now. */
+  private long tryToTake(User user) {
     Part part = parts.get(user.group);
-    if (part == null && isPerThread) return user.counts.merge(this, 1L, Long::sum) - 1;
-    if (part == null)
-      synchronized (this) {
-        return next++;
-      }
-    Pool pool = part.pool;
-    // A thread that keeps to its own numbers leaves no gap when it moves.
-    boolean prefersOwn = part.isKnown && user.group.worker.ranges.isInSwarm;
-    long own = user.await(pool, () -> isPerThread || (prefersOwn && pool.has(user.number)) ? pool.take(user.number) : pool.takeLowest());
-    if (isPerThread) return own / pool.threads;
-    synchronized (this) {
-      long number = first + part.offset + own / pool.threads * part.stride + own % pool.threads;
-      next = Math.max(next, number + 1);
-      return number;
-    }
+    if (part == null) return isPerThread ? user.count(this) : next++;
+    if (isPerThread) return Math.floorDiv(part.pool.take(user.number), part.pool.threads);
+    // Groups that take turns use each other's numbers, so that a slow one leaves no rows unused.
+    for (Part other : parts.values()) if (other.lowest() < part.lowest()) part = other;
+    long taken = part.pool.takeLowest();
+    if (taken < 0) return taken;
+    long number = first + part.numberOf(taken);
+    next = Math.max(next, number + 1);
+    return number;
   }
 }

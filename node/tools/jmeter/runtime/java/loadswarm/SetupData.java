@@ -1,10 +1,12 @@
-// Carries what setup has left behind to the other agents: properties, user-defined variables and the rows that it has used.
+// Carries what setup has left behind to the other agents: properties, variables and the count of used rows.
 
 package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.*;
 import java.util.*;
+import java.util.concurrent.*;
+import java.util.concurrent.atomic.*;
 import org.apache.jmeter.threads.JMeterContextService;
 import org.apache.jmeter.util.JMeterUtils;
 
@@ -35,7 +37,8 @@ final class SetupData {
     Map<String, String> variables = Script.variables();
     variables.replaceAll((name, value) -> value.replace(root, ROOT));
     List<Long> used = script.sequences.values().stream().map(Sequence::used).toList();
-    return Link.JSON.writeValueAsString(Link.object("author", author, "properties", properties, "variables", variables, "used", used));
+    return Link.JSON.writeValueAsString(
+        Link.object("author", author, "properties", properties, "variables", variables, "used", used));
   }
 
   /** The text is null if the plan has no setup. */
@@ -50,16 +53,18 @@ final class SetupData {
       String name = property.get("name").asText();
       stores.get(property.get("store").asInt()).put(name, unpacked(name, property.get("value")));
     }
-    data.path("variables").fields().forEachRemaining(entry ->
-        JMeterContextService.getContext().getVariables().put(entry.getKey(), entry.getValue().asText().replace(ROOT, root)));
+    var variables = JMeterContextService.getContext().getVariables();
+    for (var entry : data.path("variables").properties())
+      variables.put(entry.getKey(), entry.getValue().asText().replace(ROOT, root));
   }
 
   /** What cannot travel is an error only for an agent that would need it. */
   private Object packed(Object value) {
     if (value instanceof CharSequence text) return text.toString().replace(root, ROOT);
-    if (value instanceof java.util.concurrent.BlockingQueue || value instanceof java.util.concurrent.ConcurrentLinkedQueue
-        || value instanceof java.util.concurrent.atomic.AtomicInteger || value instanceof java.util.concurrent.atomic.AtomicLong)
-      if (!acceptsLocal) return Link.object("flaw", "each agent would have its own copy of the " + value.getClass().getSimpleName());
+    boolean isShared = value instanceof BlockingQueue || value instanceof ConcurrentLinkedQueue
+        || value instanceof AtomicInteger || value instanceof AtomicLong;
+    if (isShared && !acceptsLocal)
+      return Link.object("flaw", "each agent would have its own copy of the " + value.getClass().getSimpleName());
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
       out.writeObject(value);

@@ -25,12 +25,14 @@ final class User {
   /** The number is that of the whole swarm, from 0. */
   final int number;
   final Thread thread;
-  final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
+  /** If the swarm counts the group's loops, this is the number of the present one. */
+  volatile long loop;
   volatile boolean hasEnded;
   /** True if the thread did not stop by its plan, but because the swarm took it away. */
   volatile boolean hasMoved;
   boolean hasTakenLastLoop;
   private final JMeterThread jmeter;
+  private final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
   private volatile boolean isDismissed;
   private boolean isSampling;
   private boolean hasStarted;
@@ -51,7 +53,8 @@ final class User {
     group.tree.traverse(cloner);
     ListedHashTree tree = cloner.getClonedTree();
     tree.add(root, group.worker.results.new Listener(group));
-    jmeter = new JMeterThread(tree, ended -> {}, new ListenerNotifier(), element == group.visible && element.isSameUserOnNextIteration());
+    jmeter = new JMeterThread(
+        tree, ended -> {}, new ListenerNotifier(), element == group.visible && element.isSameUserOnNextIteration());
     jmeter.setThreadNum(number);
     jmeter.setThreadName(element.getName() + " " + group.number + "-" + (number + 1));
     jmeter.setThreadGroup(group.visible);
@@ -82,14 +85,19 @@ final class User {
     thread.interrupt();
   }
 
-  /** Returns a number from `take`. Those of a thread that has just come from another agent may still be on their way. */
-  long await(Pool pool, LongSupplier take) {
-    synchronized (pool) {
+  /** Returns how often the thread has used a sequence before, in this loop if the swarm counts its loops. */
+  long count(Sequence sequence) {
+    return counts.merge(sequence, 1L, Long::sum) - 1;
+  }
+
+  /** Returns a number from `take`. Those of a thread that has come from another agent may still be on their way. */
+  long await(Object monitor, LongSupplier take) {
+    synchronized (monitor) {
       for (;;) {
         long taken = take.getAsLong();
         if (taken >= 0) return taken;
-        if (taken == Pool.NONE_LEFT && group.loops != null && !hasTakenLastLoop && !group.loops.has(number)) throw leave();
-        pause(pool);
+        if (group.loops != null && !hasTakenLastLoop && !group.loops.has(number)) throw leave();
+        pause(monitor);
       }
     }
   }
@@ -116,14 +124,17 @@ final class User {
         long taken;
         while ((taken = group.worker.isEnding ? Pool.NONE_LEFT : loops.take(number)) == Pool.LIMITED) pause(loops);
         if (taken == Pool.NONE_LEFT) throw leave();
-        hasTakenLastLoop = taken / loops.threads == group.schedule.loops - 1;
+        loop = taken / loops.threads;
+        hasTakenLastLoop = loop == group.schedule.loops - 1;
+        counts.clear();
       }
     loopStartMs = Link.nowMs();
     group.worker.results.loopStarted(group.scenario);
   }
 
   private void endLoop(boolean isComplete) {
-    if (!Double.isNaN(loopStartMs)) group.worker.results.loopEnded(group.scenario, isComplete ? Link.nowMs() - loopStartMs : -1);
+    if (!Double.isNaN(loopStartMs))
+      group.worker.results.loopEnded(group.scenario, isComplete ? Link.nowMs() - loopStartMs : -1);
     loopStartMs = Double.NaN;
   }
 

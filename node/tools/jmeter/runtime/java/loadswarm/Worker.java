@@ -51,7 +51,8 @@ final class Worker {
   Worker(Script script, JsonNode setup) throws ClassNotFoundException {
     this.script = script;
     if (!Link.isSame(script.layout(), setup.get("layout")))
-      throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: " + Link.JSON.valueToTree(script.layout()));
+      throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
+          + Link.JSON.valueToTree(script.layout()));
     results = new Results(setup.get("results").asBoolean());
     ranges = new Ranges(script.load);
     seed = setup.get("seed").asLong();
@@ -78,7 +79,8 @@ final class Worker {
     Link.send(Link.object("kind", "ready", "hosts", script.hosts, "atMs", Link.nowMs()));
     for (;;) {
       try {
-        for (JsonNode message = messages.poll(TURN_MS, TimeUnit.MILLISECONDS); message != null; message = messages.poll())
+        for (JsonNode message = messages.poll(TURN_MS, TimeUnit.MILLISECONDS); message != null;
+            message = messages.poll())
           if (!take(message)) return;
         if (phase != null) turnPhase();
         else if (!isLoadOver) turnLoad();
@@ -154,18 +156,21 @@ final class Worker {
       double sinceMs = Link.nowMs() - message.get("startMs").asDouble();
       JsonNode startMs = message.get("startsMs").get(group.scenario);
       // What was due before this process had a share was another's.
-      if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull()) group.ownedSinceMs = sinceMs - startMs.asDouble();
+      if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull())
+        group.ownedSinceMs = sinceMs - startMs.asDouble();
       group.own(message.get("stripe"));
       group.isOver = message.get("isOver").get(group.scenario).asBoolean();
     }
   }
 
   private void turnLoad() throws IOException {
-    boolean isReady = users != null && (ranges.isDealt || script.load.stream().allMatch(group -> group.pools.isEmpty()));
+    boolean isReady =
+        users != null && (ranges.isDealt || script.load.stream().allMatch(group -> group.pools.isEmpty()));
     boolean isBusy = !isReady;
     for (Group group : script.load) {
       JsonNode offset = isReady && !isEnding && !group.hasBegun() ? users.get("startsMs").get(group.scenario) : null;
-      double startMs = offset == null || offset.isNull() ? Double.POSITIVE_INFINITY : users.get("startMs").asDouble() + offset.asDouble();
+      double startMs = offset == null || offset.isNull() ? Double.POSITIVE_INFINITY
+                                                         : users.get("startMs").asDouble() + offset.asDouble();
       if (Link.nowMs() >= startMs) group.begin(startMs);
       isBusy |= group.turn(!isEnding);
     }
@@ -248,15 +253,16 @@ final class Worker {
     cpuMs = usedMs;
     List<String> refused = List.copyOf(Guard.REFUSED);
     refused.forEach(Guard.REFUSED::remove);
-    var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds", usedMs / 1000,
-        "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused, "hasStarted", users != null,
-        "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
+    var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds",
+        usedMs / 1000, "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused,
+        "hasStarted", users != null, "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
     if (ranges.isDealt && (isLast || !isLoadOver)) batch.put("ranges", ranges.report(isIdle, isLast));
     Link.send(batch);
   }
 
   private static double cpuMs() {
-    var system = (com.sun.management.OperatingSystemMXBean) java.lang.management.ManagementFactory.getOperatingSystemMXBean();
+    var system =
+        (com.sun.management.OperatingSystemMXBean) java.lang.management.ManagementFactory.getOperatingSystemMXBean();
     return Duration.ofNanos(system.getProcessCpuTime()).toMillis();
   }
 

@@ -1,0 +1,285 @@
+// Schedule: alone, because it holds the takeover of a throughput timer to its time.
+//
+// Runs JMeter plans on three agents, and judges the totals by what the target has received.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../support/agents.ts";
+import { loadswarmWith, PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
+import { JMETER } from "../../support/jmeter.ts";
+import { element, http, jmx, script, timer } from "../../support/jmx.ts";
+import { until } from "../../support/until.ts";
+
+const folder = temporaryFolder();
+// The optimising compiler would take much of the two cores that CI has.
+const env = { ...process.env, ...PRIVATE_FOLDERS, JMETER_HOME: JMETER.home, JVM_ARGS: "-XX:TieredStopAtLevel=1" };
+const processes = new AgentProcesses();
+const agents = [];
+let started = 0;
+
+const range = (count, first = 0) => Array.from({ length: count }, (_, i) => first + i);
+const sorted = (texts) => texts.map(Number).sort((a, b) => a - b);
+
+/** A request to /NAME/A/B is kept under its name, with the values A and B. */
+async function startTarget(host = "127.0.0.1") {
+  const requests = [];
+  const server = createServer((request, response) => {
+    const [name, ...values] = request.url.slice(1).split("/");
+    requests.push({ name, values, atMs: performance.now() });
+    response.end("ok");
+  });
+  await new Promise((listening) => server.listen(0, host, listening));
+  const url = `http://${host}:${server.address().port}`;
+  const of = (name) => requests.filter((request) => request.name === name);
+  return {
+    url,
+    requests,
+    of,
+    get: (path) => http(url, path),
+    column: (name, i) => of(name).map(({ values }) => values[i]),
+    [Symbol.dispose]: () => void server.close().closeAllConnections(),
+  };
+}
+
+function threads(name, { count, loops = -1, seconds = 0, kind = "ThreadGroup", values = {}, more = "" }, ...children) {
+  const own = { num_threads: count, scheduler: seconds > 0, duration: seconds };
+  const named = Object.fromEntries(Object.entries(own).map(([key, value]) => [`ThreadGroup.${key}`, value]));
+  const controller = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">
+    <boolProp name="LoopController.continue_forever">false</boolProp>
+    <stringProp name="LoopController.loops">${loops}</stringProp></elementProp>`;
+  return element(kind, name, { ...named, ...values }, children.join(""), controller + more);
+}
+
+function rows(variableNames, mode, stopThread = false) {
+  const values = { filename: "rows.csv", variableNames, delimiter: ",", recycle: false, stopThread };
+  return element("CSVDataSet", variableNames, { ...values, shareMode: mode });
+}
+
+function quota(style, amount, child) {
+  const values = { style, perThread: false, maxThroughput: amount, percentThroughput: amount };
+  const named = Object.entries(values).map(([key, value]) => [`ThroughputController.${key}`, value]);
+  return element("ThroughputController", "some", Object.fromEntries(named), child);
+}
+
+/** Resolves to the exit code and the summary. */
+async function publish(name, plan, rowCount) {
+  mkdirSync(join(folder, name));
+  writeFileSync(join(folder, name, `${name}.jmx`), plan);
+  writeFileSync(join(folder, name, "rows.csv"), `${range(rowCount).join("\n")}\n`);
+  const flags = ["--to", agents[0].apiUrl, "--min-agents", "3", "--json", "-"];
+  const { code, stdout, stderr } = await loadswarmWith(env, "publish", join(folder, name, `${name}.jmx`), ...flags);
+  assert.match(stdout, /^\{/, stderr);
+  return { code, summary: JSON.parse(stdout), stderr };
+}
+
+/** Stops waiting if the run ends first, whose result then says why. */
+function untilWhile(run, condition) {
+  let hasEnded = false;
+  run.catch(() => {}).then(() => (hasEnded = true));
+  return until("the load", () => hasEnded || condition(), 120_000);
+}
+
+async function addAgent() {
+  const flags = ["--workers", "1", "--allow-scripts", "--jmeter", JMETER.home, "--allow-target", "127.0.0.1"];
+  const first = agents.slice(0, 1).map(({ listen }) => listen);
+  const name = `agent-${started++}`;
+  const own = { ...env, JVM_ARGS: `${env.JVM_ARGS} ${markOf(name)}` };
+  agents.push(await processes.start({ env: own, name, join: first, flags }));
+}
+
+const markOf = (name) => `-Dagent=${process.pid}-${name}`;
+const hasJvm = ({ name }) => execFileSync("ps", ["-eww", "-o", "args="], { encoding: "utf8" }).includes(markOf(name));
+
+describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
+  before(async () => {
+    await addAgent();
+    await Promise.all([addAgent(), addAgent()]);
+    await untilMembers(agents[0].apiUrl, 3, 60_000);
+  });
+  after(async () => {
+    await processes.killAll();
+    rmSync(folder, { recursive: true });
+  });
+
+  it("runs serial groups in turn, with the rows, counters and properties of one JMeter", async () => {
+    using target = await startTarget();
+    const { get, column, of } = target;
+    const counter = { "CounterConfig.start": 10, "CounterConfig.incr": 2, "CounterConfig.name": "count" };
+    const assertion = element("SizeAssertion", "is empty", { "SizeAssertion.size": 0, "SizeAssertion.operator": 1 });
+    const plan = jmx(
+      rows("row", "shareMode.all"),
+      threads(
+        "prepare",
+        { count: 1, loops: 1, kind: "SetupThreadGroup" },
+        get("/setup/${row}"),
+        script('props.put("token", "t");'),
+      ),
+      threads("log in", { count: 1, loops: 1 }, get("/login/${row}/${__setProperty(session,s)}")),
+      threads(
+        "first",
+        { count: 7, loops: 4 },
+        element("CounterConfig", "count", counter),
+        rows("own", "shareMode.thread"),
+        get("/first/${row}/${count}/${__counter(FALSE)}/${__threadNum}-${own}/${__P(token)}${__P(session)}"),
+        quota(0, 5, get("/five")),
+        quota(
+          1,
+          25,
+          element(
+            "TransactionController",
+            "buy",
+            { "TransactionController.parent": true },
+            get("/quarter") + assertion,
+          ),
+        ),
+      ),
+      threads("second", { count: 5, loops: 3 }, rows("again", "shareMode.group"), get("/second/${row}/${again}")),
+      threads("clean up", { count: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown/${row}/${__P(token)}")),
+    ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
+    const { code, summary, stderr } = await publish("serial", plan, 46);
+
+    assert.equal(code, 0, stderr);
+    const order = target.requests.map(({ name }) => name.replace(/five|quarter/, "first"));
+    assert.deepEqual(
+      order.filter((name, i) => name !== order[i - 1]),
+      ["setup", "login", "first", "second", "teardown"],
+    );
+    assert.deepEqual(
+      sorted(["setup", "login", "first", "second", "teardown"].flatMap((name) => column(name, 0))),
+      range(46),
+    );
+    assert.deepEqual(
+      sorted(column("first", 1)),
+      range(28).map((n) => 10 + 2 * n),
+    );
+    assert.deepEqual(sorted(column("first", 2)), range(28, 1));
+    assert.deepEqual(
+      column("first", 3).sort(),
+      range(7, 1).flatMap((thread) => range(4).map((row) => `${thread}-${row}`)),
+    );
+    assert.deepEqual([...new Set(column("first", 4)), ...column("teardown", 1)], ["ts", "t"]);
+    assert.deepEqual(sorted(column("second", 1)), range(15));
+    assert.deepEqual([of("five").length, of("quarter").length], [5, 7]);
+    // The sample of the script counts too.
+    assert.deepEqual([summary.requests.total, summary.requests.failed], [target.requests.length + 1, 7]);
+    assert.deepEqual([summary.iterations.completed, summary.agents.reported, summary.groups], [43, 3, ["::buy"]]);
+    assert.match(summary.failures.find(({ name }) => name === "get").reason, /wrong size: It was \d+ bytes/);
+  });
+
+  it("divides the plug-ins' groups and a precise timer, keeps to the allow-list, and fails if a thread dies", async () => {
+    using target = await startTarget();
+    using other = await startTarget("127.0.0.2");
+    const { get, column, of } = target;
+    const beat = (name) => [get(`/${name}/\${__threadNum}`), timer(100)];
+    const cells = [4, 2, 0, 2, 0].map((cell, i) => `<stringProp name="${i}">${cell}</stringProp>`).join("");
+    const more = `<collectionProp name="ultimatethreadgroupdata"><collectionProp name="0">${cells}</collectionProp></collectionProp>`;
+    const steps = { "Start users count": 2, "Start users period": 2, flighttime: 2 };
+    const levels = { TargetLevel: 4, RampUp: 4, Steps: 2, Hold: 0, Unit: "S" };
+    const precise = { throughput: 20, throughputPeriod: 1, duration: 3, batchSize: 1 };
+    const plan = jmx(
+      threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
+      threads(
+        "stepping",
+        { count: 4, kind: "kg.apc.jmeter.threads.SteppingThreadGroup", values: steps },
+        ...beat("stepping"),
+      ),
+      threads(
+        "levels",
+        { count: 0, kind: "com.blazemeter.jmeter.threads.concurrency.ConcurrencyThreadGroup", values: levels },
+        ...beat("levels"),
+      ),
+      threads("precise", { count: 6, seconds: 6 }, get("/precise"), element("PreciseThroughputTimer", "rate", precise)),
+      threads("all rows", { count: 5 }, rows("row", "shareMode.all", true), get("/rows/${row}")),
+      threads(
+        "stray",
+        { count: 1, loops: 1 },
+        http(other.url, "/stray").replace("127.0.0.2", "127.0.0.${__intSum(1,1)}"),
+      ),
+      threads(
+        "doomed",
+        { count: 1, loops: 1 },
+        element("JSR223Sampler", "code", { scriptLanguage: "groovy", script: 'throw new Error("broken")' }),
+      ),
+    );
+    const { code, summary, stderr } = await publish("together", plan, 200);
+
+    assert.deepEqual(
+      [code, summary.markedFailed?.reason],
+      [110, "a thread of doomed died: java.lang.Error: broken"],
+      stderr,
+    );
+    assert.deepEqual([other.requests.length, summary.errors.find(({ kind }) => kind === "blocked")?.count], [0, 1]);
+    assert.deepEqual(sorted(column("rows", 0)), range(200));
+    // An arrival of the last moment is lost if its thread is still busy, in JMeter too.
+    assert.ok(of("precise").length >= 114 && of("precise").length <= 120, `${of("precise").length}`);
+    const startMs = Date.parse(summary.startedAt) - performance.timeOrigin;
+    for (const [name, early] of Object.entries({ ultimate: [], stepping: [1, 2], levels: [1, 2] })) {
+      const threadsOf = (requests) => sorted([...new Set(requests.map(({ values }) => values[0]))]);
+      assert.deepEqual(threadsOf(of(name)), range(4, 1), name);
+      assert.deepEqual(threadsOf(of(name).filter(({ atMs }) => atMs < startMs + 2000)), early, name);
+    }
+  });
+
+  it("hands loops and rows over exactly when an agent leaves", async () => {
+    using target = await startTarget();
+    const loop = [
+      rows("row", "shareMode.all"),
+      target.get("/loop/${row}/${__threadNum}-${__counter(TRUE)}"),
+      timer(200),
+    ];
+    const run = publish("leave", jmx(threads("users", { count: 12, loops: 30 }, ...loop)), 360);
+    await untilWhile(run, () => target.requests.length > 12);
+    await agents.pop().leave();
+    const { code, stderr } = await run;
+
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(sorted(target.column("loop", 0)), range(360));
+    assert.deepEqual(
+      target.column("loop", 1).sort(),
+      range(12, 1)
+        .flatMap((thread) => range(30, 1).map((n) => `${thread}-${n}`))
+        .sort(),
+    );
+  });
+
+  it("is back at its rate within 5 s of a kill, repeats no row, and leaves no JVM behind", async (t) => {
+    await addAgent();
+    using target = await startTarget();
+    const pace = element("ConstantThroughputTimer", "rate", { throughput: 60 * 100, calcMode: 4 });
+    const paced = threads(
+      "paced",
+      { count: 30, seconds: 15 },
+      rows("row", "shareMode.all", true),
+      target.get("/row/${row}"),
+      pace,
+    );
+    const counted = threads(
+      "counted",
+      { count: 9, loops: 40 },
+      target.get("/loop/${__threadNum}-${__counter(TRUE)}"),
+      timer(200),
+    );
+    const run = publish("kill", jmx(paced, counted), 5000);
+    await untilWhile(run, () => target.of("row").length > 300);
+    const victim = agents.pop();
+    assert.ok(hasJvm(victim));
+    victim.kill();
+    const killedMs = performance.now();
+    await until("the end of the JVM", () => !hasJvm(victim));
+    await run;
+
+    const countIn = (second) =>
+      target.of("row").filter(({ atMs }) => Math.floor((atMs - killedMs) / 1000) === second).length;
+    const counts = range(10, -1).map(countIn);
+    t.diagnostic(`requests in each second from 1 s before the kill: ${counts.join(" ")}`);
+    assert.ok(counts.slice(6).every((count) => count >= 95) && counts.every((count) => count <= 105), counts.join(" "));
+    for (const name of ["row", "loop"])
+      assert.equal(new Set(target.column(name, 0)).size, target.of(name).length, name);
+    assert.equal(target.column("loop", 0).filter((loop) => loop.endsWith("-40")).length, 9);
+  });
+});
