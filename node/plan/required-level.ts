@@ -22,6 +22,7 @@ const SCRIPT_FEATURES = [
   "k6/x/faker",
   "k6/x/sse",
   "streams in a processor",
+  "tlsAIAFetch",
 ] as const;
 export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
 

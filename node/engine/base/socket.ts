@@ -32,6 +32,17 @@ const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass th
 const resolving = new WeakSet<Socket>();
 const ocspResponses = new WeakMap<Socket, Buffer>();
 
+/** Completes the certificate chains that servers send without their intermediate certificates. */
+export interface ChainCompleter {
+  /** Returns the options that make a connection wait until the endpoint's context has what its server omits. */
+  delay(endpoint: Endpoint): Pick<TcpNetConnectOpts, "host" | "lookup">;
+  onError(endpoint: Endpoint, error: Error): void;
+}
+
+export interface CompletingNetwork extends Network {
+  readonly chains?: ChainCompleter | undefined;
+}
+
 /** The destination of connections, and the TLS state that they share. */
 export interface Endpoint {
   readonly isTls: boolean;
@@ -44,7 +55,7 @@ export interface Endpoint {
   readonly target: Address;
   readonly proxy: ProxyServer | null;
   readonly guard: TargetGuard;
-  readonly network: Network | undefined;
+  readonly network: CompletingNetwork | undefined;
   /**
    * Says why no connection may be made. IP addresses are checked here, because they never reach the guard's `lookup`,
    * which checks names.
@@ -68,7 +79,7 @@ export interface Endpoint {
 export interface Route {
   /** The name that a `host` header selects for TLS, or null if the URL's host applies. */
   readonly serverName?: string | null;
-  readonly network?: Network | undefined;
+  readonly network?: CompletingNetwork | undefined;
 }
 
 /** `connections` lists the open connections to the endpoint, which are renewed when its addresses change. */
@@ -124,6 +135,7 @@ export function openSocket(
     port,
     lookup: endpoint.addresses.lookup,
     noDelay: true,
+    ...(isTls && network?.chains?.delay(endpoint)),
     ...(localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) }),
     ...(onread === null || proxy !== null ? {} : { onread }),
   };
@@ -175,6 +187,7 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
   });
   if (network?.asksForOcsp === true)
     socket.once("OCSPResponse", (response: Buffer | null) => response && ocspResponses.set(socket, response));
+  if (network?.chains !== undefined) socket.once("error", (error) => network.chains!.onError(endpoint, error));
   if (network?.resumesSessions !== false) socket.on("session", (latest) => (endpoint.session = latest));
   return socket;
 }

@@ -80,7 +80,7 @@ const ROWS = {
   cloud: { noEffect: "it is for Grafana Cloud, except that a script's distribution divides the load by zone", hasNoVariable, written: "if set" },
   // k6 1.2 does not write these four, and ignores them in an archive.
   httpDebugRedact: flag("boolean", "http-debug-redact", "mask the credentials in the headers that --http-debug logs", { written: "if set" }),
-  tlsAIAFetch: { type: "boolean", noEffect: "agents fetch no certificates; give them the missing one with NODE_EXTRA_CA_CERTS", written: "if set" },
+  tlsAIAFetch: { type: "boolean", written: "if set" },
   handleSummaryTimeout: { type: "duration", written: "if set" },
   features: flag("texts", "features", "turn on features that `loadswarm k6 features` lists", { commands: "run", hasNoVariable, written: "if set" }),
   localIPs: flag("addresses", "local-ips", "open connections from these addresses, ranges or CIDR blocks in turn", { written: "never" }),

@@ -24,3 +24,9 @@ it("names what the scenarios of a run use, and not what the script only imports"
     "async-metric-context http.query() httpDebugRedact k6/x/faker k6/x/sse",
   );
 });
+
+it("takes tlsAIAFetch from k6's variable, without a warning", async () => {
+  const context = { env: { K6_TLS_AIA_FETCH: "true" }, warn: assert.fail, log() {} };
+  const { plan } = await loadScript(scriptFile("export default () => {};"), {}, context);
+  assert.deepEqual([plan.script.options.tlsAIAFetch, requiredLevel(plan).features], [true, ["tlsAIAFetch"]]);
+});
