@@ -24,7 +24,7 @@ export interface InitOutput extends Inspection {
   readonly read: readonly string[];
   /** With `mustRepeat`, these options had another value when the init code ran again. */
   readonly unsteady: readonly string[];
-  /** With `mustRepeat`, these SharedArrays had other rows. */
+  /** With `mustRepeat`, these SharedArrays had other rows at another time or with other random numbers. */
   readonly unsteadyArrays: readonly string[];
 }
 
@@ -36,14 +36,20 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const restart = mustRepeat ? makeRepeatable() : null;
   const read = new Set<string>();
   using log = limitedLog({}, host.emit);
-  const inspection = await inspectScript(bundle, watchedEnv(listed, system, read), host.open, log);
-  await restart?.();
-  const again = mustRepeat ? await inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open) : inspection;
+  const inspection = await inspectScript(bundle, watchedEnv(listed, system, read), host.open, log, !mustRepeat);
+  const repeat = async (firstDraw: number): Promise<Inspection> => {
+    await restart!(firstDraw);
+    return inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open);
+  };
+  const again = mustRepeat ? await repeat(0) : inspection;
+  // The threads do not get the numbers of `makeRepeatable`. A script may also fail with other numbers.
+  const isRandom = mustRepeat && inspection.arrays.size > 0 && /\brandom/i.test(bundle.code);
+  const redrawn = isRandom ? await repeat(2 ** 40).catch(() => null) : inspection;
   const unsteady = Object.keys(inspection.options).filter(
     (name) => !isDeepStrictEqual(inspection.options[name], again.options[name]),
   );
   const unsteadyArrays = [...inspection.arrays]
-    .filter(([name, rows]) => !isDeepStrictEqual(rows, again.arrays.get(name)))
+    .filter(([name, rows]) => [again, redrawn].some((other) => !isDeepStrictEqual(rows, other?.arrays.get(name))))
     .map(([name]) => name);
   // Rows would make the plan differ from that of an agent of the previous release, which would then run beside it.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
@@ -52,15 +58,15 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
 
 /**
  * Makes `Math.random` give the same numbers everywhere, because scripts like to put a random id into their tags. The
- * returned function starts those numbers again and moves the clock on, so that a second run shows what else varies.
+ * returned function starts those numbers at `firstDraw` and moves the clock on, so that another run shows what varies.
  */
-function makeRepeatable(): () => Promise<void> {
+function makeRepeatable(): (firstDraw: number) => Promise<void> {
   const { now } = Date;
   let [drawn, shiftMs] = [0, 0];
   Math.random = () => hash("sha256", String(drawn++), "buffer").readUIntBE(0, 6) / 2 ** 48;
   Date.now = () => now() + shiftMs;
-  return async () => {
-    drawn = 0;
+  return async (firstDraw) => {
+    drawn = firstDraw;
     shiftMs = CLOCK_SHIFT_MS;
     // `new Date()` reads the real clock.
     await sleep(2);

@@ -9,6 +9,8 @@ import { Script } from "./vu/script.ts";
 import { outcomeOf, Vu } from "./vu/vu.ts";
 
 const ZONE = "LOADSWARM_ZONE";
+/** Init code that takes longer is not run as VU 1 too, because both runs share one time limit. */
+const MAX_REPEATED_INIT_MS = 10_000;
 
 export interface Inspection {
   /** The exported `options` as JSON data. It is empty if the script exports none. */
@@ -32,14 +34,16 @@ export interface Inspection {
 
 /**
  * Runs the init code as VU 0. `open` returns the bytes of a file or throws. An exception of the script is thrown as an
- * Error whose message has the original file and line.
+ * Error whose message has the original file and line. `triesFirstVu` adds the SharedArrays that only VU 1 creates.
  */
 export async function inspectScript(
   bundle: Bundle,
   env: Readonly<Record<string, string>>,
   open: (path: string) => Uint8Array,
   log: (line: LogLine) => void = () => {},
+  triesFirstVu = false,
 ): Promise<Inspection> {
+  const sinceMs = performance.now();
   const files = new Map<string, Uint8Array>();
   const readFile = (path: string): Uint8Array => {
     if (!files.has(path)) files.set(path, open(path));
@@ -64,7 +68,7 @@ export async function inspectScript(
   if (outcome.kind === "threw" && missingModules.size === 0) throw new Error(outcome.text);
   const exports = outcome.kind === "returned" ? vu.exports : {};
   const metrics = [...script.metrics];
-  return {
+  const inspection = {
     options: optionsOf(exports.options, script),
     functions: Object.keys(exports).filter((name) => typeof exports[name] === "function"),
     metrics: Object.fromEntries(metrics.map(([name, { type }]) => [name, type])),
@@ -75,6 +79,17 @@ export async function inspectScript(
     abortReason: outcome.kind === "returned" ? null : outcome.text,
     missing: [...missingModules],
   };
+  const mayDiffer = script.mentions("SharedArray") && script.mentions("__VU") && outcome.kind === "returned";
+  if (triesFirstVu && mayDiffer && performance.now() - sinceMs < MAX_REPEATED_INIT_MS) {
+    // As in k6, only VU 0 may open a new file. A failure of VU 1 is reported in the run.
+    open = (path) => {
+      throw new Error(`VU 0 has not opened ${path}`);
+    };
+    const first = new Vu(script, 1, BUILTINS);
+    first.isMuted = true;
+    await outcomeOf((listener) => first.init(listener));
+  }
+  return inspection;
 }
 
 /** Calls `onRead` when the script reads the variable with the agent's zone, or copies all variables. */

@@ -21,9 +21,21 @@ export function dataModule(vu: Vu): object {
       throw new Error("SharedArray constructor does not support async functions as second argument");
     if (typeof build !== "function")
       throw new Error("a function is expected as the second argument of SharedArray's constructor");
-    return sharedArray(vu.script, key, build as () => unknown);
+    return sharedArray(vu.script, key, () => {
+      // The publisher has warned of the arrays of VU 0.
+      if (vu.id !== 0 && !vu.script.source.isInspected)
+        vu.script.logOnce("warn", builtByThreadsText(key, "the publisher has not seen it"));
+      return build();
+    });
   }
   return { SharedArray };
+}
+
+export function builtByThreadsText(name: string, why: string): string {
+  return (
+    `each thread builds the SharedArray "${name}" itself, because ${why}; its rows will differ if they depend on the ` +
+    "time, on the VU, on random bytes, or on a Math.random that is called outside its function or by an outdated agent"
+  );
 }
 
 /** Returns the run's array of this name. It blocks if `build` does. */
