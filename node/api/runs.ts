@@ -2,6 +2,7 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent, Published } from "../agent/agent.ts";
+import { KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS } from "../agent/refusals.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
 import { LIMITS } from "../plan/defaults.ts";
@@ -27,6 +28,18 @@ const PUBLISH_HEADERS = {
     },
   },
 } as const;
+
+/** These refusals say what to do. A response with a hint keeps the command from advising other settings for the agents. */
+const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS];
+const NOTHING_STARTED = { hint: "Nothing was started." };
+
+function refusalBody({ faults, needsUpgrade }: Extract<Published, { ok: false }>, text: string): object {
+  if (needsUpgrade) return { error: "some agents are too old for the plan", faults, ...NOTHING_STARTED };
+  // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
+  const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
+  const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has errors";
+  return { error, faults, ...(SELF_EXPLAINING.includes(faults[0]!) && NOTHING_STARTED) };
+}
 
 function originsOf(header: string | null): string[] {
   const origins = header?.split(" ") ?? [];
@@ -58,16 +71,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         header("loadswarm-permit"),
         originsOf(header("loadswarm-origins")),
       );
-      if (!published.ok) {
-        // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
-        const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
-        if (published.needsUpgrade)
-          return reply.code(422).send({ error: "some agents are too old for the plan", faults: published.faults });
-        const error = isJoined
-          ? "the plan is one line: send files with curl --data-binary, not -d"
-          : "the plan has errors";
-        return reply.code(422).send({ error, faults: published.faults });
-      }
+      if (!published.ok) return reply.code(422).send(refusalBody(published, text));
       return reply.code(201).send(publishedBody(agent(), published));
     },
   );

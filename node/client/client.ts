@@ -7,7 +7,7 @@ import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
-import { type Timeout, whileAlive } from "./liveness-timeout.ts";
+import { type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
 
 /**
  * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
@@ -69,13 +69,16 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 export class RefusedError extends LoadswarmError {
   readonly status: number;
   readonly faults: readonly PlanDiagnostic[];
+  /** This is true if the hint is the agent's own. */
+  readonly hasHint: boolean;
 
   constructor(base: string, status: number, message: string, hint: unknown, faults: readonly PlanDiagnostic[]) {
-    const detail =
-      typeof hint === "string" && hint !== "" ? printable(hint) : `This error came from the agent at ${base}.`;
+    const hasHint = typeof hint === "string" && hint !== "";
+    const detail = hasHint ? printable(hint) : `This error came from the agent at ${base}.`;
     super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
     this.status = status;
     this.faults = faults;
+    this.hasHint = hasHint;
   }
 }
 
@@ -147,7 +150,7 @@ function timeoutOf(endpoint: Endpoint, { isGathered, timeoutMs }: Call, response
   if (isGathered) return whileAlive(async () => endpoint, responseTimeoutMs);
   if (timeoutMs !== undefined && endpoint.secondRoute !== undefined)
     return whileAlive(endpoint.secondRoute, TRANSFER_PROBE_TIMEOUT_MS, timeoutMs);
-  return { signal: AbortSignal.timeout(timeoutMs ?? responseTimeoutMs), end: () => undefined };
+  return whileAwake(timeoutMs ?? responseTimeoutMs);
 }
 
 /**

@@ -6,6 +6,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
 import { commandText, type SwarmAddress } from "./command-text.ts";
 import { type Directory, type Endpoint, endpointAt } from "./endpoint.ts";
+import { whileAwake } from "./liveness-timeout.ts";
 
 /** The client refreshes its list of agents at this interval. */
 const REFRESH_MS = 5000;
@@ -72,10 +73,11 @@ export class FailoverClient {
    * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError if an agent rejects the request
    */
   async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
-    const sinceMs = performance.now();
+    const timeout = whileAwake(giveUpMs);
+    using _ = { [Symbol.dispose]: timeout.end };
     for (let round = 0; ; round++) {
       // Agents that are short of CPU may all be late, so those of a later round share the time that is left.
-      const leftMs = round === 0 ? 0 : sinceMs + giveUpMs - performance.now();
+      const leftMs = round === 0 ? 0 : timeout.leftMs();
       const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
       const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
       if ("response" in outcome) {
@@ -84,7 +86,7 @@ export class FailoverClient {
       }
       const { error } = outcome;
       if (!this.#hasResponded) throw error;
-      if (performance.now() - sinceMs >= giveUpMs) {
+      if (timeout.signal.aborted) {
         if (isResponse(error)) throw error;
         const seconds = Math.round(giveUpMs / 1000);
         const none = `none of ${this.#known.length} known agents has responded for ${seconds} s`;

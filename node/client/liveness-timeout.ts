@@ -1,7 +1,9 @@
-// Provides the timeout for requests that take long, such as those for which an agent queries its whole swarm.
+// Provides the timeouts of requests to agents. None counts the time in which this process itself was stalled.
 
 import { type Endpoint, fetchFrom } from "./endpoint.ts";
 
+/** A stall counts as at most two such ticks, so a longer tick would leave an agent less time after it. */
+const TICK_MS = 100;
 const PROBE_EVERY_MS = 1000;
 /** The overall limit is twice the time that a gather takes at the highest round-trip time that a swarm supports. */
 const MAX_MS = 60_000;
@@ -11,28 +13,52 @@ export interface Timeout {
   end(): void;
 }
 
+/** Is like `AbortSignal.timeout`, but a process that is suspended or starved of CPU can still read its response. */
+export function whileAwake(timeoutMs: number): Timeout & { leftMs(): number } {
+  const controller = new AbortController();
+  let leftMs = timeoutMs;
+  let lastMs = performance.now();
+  const timer = setInterval(() => {
+    const nowMs = performance.now();
+    leftMs -= Math.min(nowMs - lastMs, 2 * TICK_MS);
+    lastMs = nowMs;
+    if (leftMs > 0) return;
+    clearInterval(timer);
+    controller.abort(new DOMException("The operation timed out", "TimeoutError"));
+  }, TICK_MS).unref();
+  return { signal: controller.signal, leftMs: () => leftMs, end: () => clearInterval(timer) };
+}
+
 /** Returns a signal that aborts after `maxMs`, or when the agent fails to respond to a liveness probe within `timeoutMs`. */
 export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, maxMs = MAX_MS): Timeout {
   const controller = new AbortController();
-  const sinceMs = performance.now();
+  const overall = whileAwake(maxMs);
   let isProbing = false;
   const probe = async (): Promise<void> => {
-    if (performance.now() - sinceMs > maxMs) {
+    if (overall.signal.aborted) {
       const seconds = Math.round(maxMs / 1000);
       return controller.abort(new Error(`the agent is alive, but has not sent its response within ${seconds} s`));
     }
     // Each further probe would need a connection of its own, which makes a late agent later.
     if (isProbing) return;
     isProbing = true;
+    let timeout: Timeout | undefined;
     try {
-      const response = await fetchFrom(await route(), "/livez", { signal: AbortSignal.timeout(timeoutMs) });
+      const endpoint = await route();
+      timeout = whileAwake(timeoutMs);
+      const response = await fetchFrom(endpoint, "/livez", { signal: timeout.signal });
       await response.body?.cancel();
     } catch (error) {
       const isLate = error instanceof Error && error.name === "TimeoutError";
       controller.abort(isLate ? new Error(`no response within ${Math.round(timeoutMs / 1000)} s`) : error);
     }
+    timeout?.end();
     isProbing = false;
   };
   const timer = setInterval(probe, PROBE_EVERY_MS);
-  return { signal: controller.signal, end: () => clearInterval(timer) };
+  const end = (): void => {
+    clearInterval(timer);
+    overall.end();
+  };
+  return { signal: controller.signal, end };
 }

@@ -6,6 +6,15 @@ import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { FailoverClient } from "../../node/client/failover.ts";
 
+it("a stall of the command itself is not the agent's silence, also in its first request", async (t) => {
+  const server = createServer((_, response) => setTimeout(() => response.end('{"ok":true}'), 100));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  server.once("request", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3200));
+  const client = new FailoverClient([`http://127.0.0.1:${server.address().port}`], { token: "t" });
+  assert.deepEqual([await client.call({ method: "GET", path: "/api/v1/runs" }), client.failures], [{ ok: true }, 0]);
+});
+
 describe("an agent that needs more than the usual timeout for everything", { concurrency: 2 }, () => {
   for (const [what, more] of [
     ["a request", {}],

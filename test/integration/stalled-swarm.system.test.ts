@@ -53,7 +53,8 @@ describe("publish ends", { concurrency: true, timeout: 240_000 }, () => {
     const { code, stderr, summary, received } = await publishAndStall(t, 3);
     assert.deepEqual([code, summary.partial], [112, true], stderr);
     assert.ok(summary.requests.total <= received);
-    assert.match(stderr, /waiting up to \d+ s for /);
+    assert.match(stderr, /waiting for an agent to send/);
+    assert.match(stderr, /trying all known agents for up to 30 s/);
   });
 
   it("with 111 and the lost load if the quorum stalls", async (t) => {

@@ -1,6 +1,7 @@
 // Makes every wait for the agents of a followed run end, at its deadline or when the user asks for a stop.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { whileAwake } from "../../client/liveness-timeout.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
@@ -18,7 +19,7 @@ const OTHER_REQUEST_FRACTION = 1 / 3;
 
 /** The methods throw an OverdueError at the deadline. Tests shorten `overdueMs`. */
 export function bounded(source: RunSource, io: Io, note: (text: string) => void, overdueMs = OVERDUE_MS): RunSource {
-  const deadline = new Deadline(note, overdueMs);
+  const deadline = new Deadline(note, overdueMs, () => source.isOutOfReach?.() === true);
   const { logs, samples, setupData } = source;
   let best: Summary | null = null;
   let latest: Summary | null = null;
@@ -36,8 +37,9 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
   };
   const briefly = <T>(what: string, pending: Promise<T>): Promise<T> => {
     const { promise, reject } = Promise.withResolvers<never>();
-    const timer = setTimeout(() => reject(new OverdueError(what)), overdueMs * OTHER_REQUEST_FRACTION);
-    return Promise.race([pending, promise]).finally(() => clearTimeout(timer));
+    const { signal, end } = whileAwake(overdueMs * OTHER_REQUEST_FRACTION);
+    signal.addEventListener("abort", () => reject(new OverdueError(what)));
+    return Promise.race([pending, promise]).finally(end);
   };
 
   return {

@@ -28,6 +28,7 @@ export class OverdueError extends LoadswarmError {
 export class Deadline {
   readonly #overdueMs: number;
   readonly #note: (text: string) => void;
+  readonly #isOutOfReach: () => boolean;
   readonly #timer: NodeJS.Timeout;
   #fail: (error: OverdueError) => void = () => undefined;
   #last: Summary | null = null;
@@ -37,7 +38,8 @@ export class Deadline {
   #silentTicks = 0;
   #idleTicks = 0;
 
-  constructor(note: (text: string) => void, overdueMs = OVERDUE_MS) {
+  constructor(note: (text: string) => void, overdueMs: number, isOutOfReach: () => boolean) {
+    this.#isOutOfReach = isOutOfReach;
     this.#note = note;
     this.#overdueMs = overdueMs;
     this.#dueAtMs = performance.now() + overdueMs;
@@ -86,7 +88,8 @@ export class Deadline {
     const isSilent = this.#silentTicks >= NOTE_AFTER_TICKS;
     const leftMs = Math.max(0, this.#dueAtMs - performance.now()) + this.#overdueMs * (1 - this.#overdueTicks / TICKS);
     const seconds = last === null || isSilent || hasEnded(last) ? leftMs / 1000 : last.endsWithinSeconds;
-    const limit = seconds === undefined ? "" : ` up to ${Math.ceil(seconds)} s`;
+    // A client that reaches no agent gives up sooner, and states that limit itself.
+    const limit = seconds === undefined || this.#isOutOfReach() ? "" : ` up to ${Math.ceil(seconds)} s`;
     this.#note(`waiting${limit} for ${this.#awaited()}${last?.noQuorum ? "; the agent has no quorum" : ""}`);
   }
 

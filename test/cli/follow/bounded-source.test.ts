@@ -43,6 +43,15 @@ for (const [what, summaries, awaited] of [
   });
 }
 
+it("names its own limit only while an agent is in reach, because the client gives up sooner", async () => {
+  const [near, far] = await Promise.all(
+    [false, true].map((isOut) => follow([running(), NEVER], () => ({ isOutOfReach: () => isOut }))),
+  );
+  assert.match(near.err, /waiting up to \d+ s for an agent/);
+  assert.match(far.err, /waiting for an agent/);
+  assert.doesNotMatch(far.err, /up to \d+ s/);
+});
+
 it("logs that stall do not cost the final summary", async () => {
   const { json } = await follow([FULL], () => ({ logs: () => NEVER }));
   assert.deepEqual([json.state, json.partial], ["finished", undefined]);

@@ -1,0 +1,53 @@
+// Tests what a command says when the swarm refuses its test.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { after, it } from "node:test";
+import { KEY_REUSED, needsUpgrade } from "../../../node/agent/refusals.ts";
+import { startAgent } from "../../../node/api/start.ts";
+import { configOf } from "../../agent/support.ts";
+import { temporaryFolder } from "../../support/cli.ts";
+import { runCli } from "../fake-io.ts";
+
+const folder = temporaryFolder();
+const served = await startAgent(configOf({ allowScripts: true, allowTargets: ["127.0.0.1"] }));
+after(async () => {
+  await served.leave();
+  rmSync(folder, { recursive: true });
+});
+
+function write(name, text) {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+it("an Artillery file whose host the agent does not allow is refused before the start", async (t) => {
+  let connections = 0;
+  const target = createServer((_, response) => response.end()).on("connection", () => connections++);
+  await once(target.listen(0, "127.0.0.2"), "listening");
+  t.after(() => target.close());
+  const file = write(
+    "test.yml",
+    `config: { target: "http://127.0.0.2:${target.address().port}" }\nscenarios: [{ flow: [{ get: { url: / } }] }]`,
+  );
+  const { code, err } = await runCli(["artillery", "run", file, "--to", served.apiUrl]);
+  assert.match(err, /127\.0\.0\.2.* does not allow.*Nothing was started; .*--allow-target/s);
+  assert.doesNotMatch(err, /runs as a plan/);
+  const { runs } = await (await fetch(`${served.apiUrl}/api/v1/runs`)).json();
+  assert.deepEqual([code === 0, runs, connections], [false, [], 0]);
+});
+
+for (const [why, refusal, advises] of [
+  ["too old", { faults: [needsUpgrade(["k6/x/sse"], ["old"])], needsUpgrade: true }, false],
+  ["another plan", { faults: [KEY_REUSED] }, false],
+  ["no scripts", { faults: [{ ...KEY_REUSED, message: "it runs no scripts" }] }, true],
+])
+  it(`a refusal with "${why}" ${advises ? "advises" : "does not advise"} allowScripts`, async (t) => {
+    t.mock.method(served.agent, "publish", async () => ({ ok: false, ...refusal }));
+    const { err } = await runCli(["publish", write("script.js", "export default () => {};"), "--to", served.apiUrl]);
+    assert.match(err, RegExp(`${why}.*Nothing was started`, "s"));
+    assert.equal(err.includes("allowScripts"), advises, err);
+  });
