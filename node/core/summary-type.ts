@@ -181,7 +181,10 @@ export interface LocustResults {
 
 /** The results of the agents of one zone. */
 export interface ZoneSummary {
+  /** This counts every agent that ever took part. */
   agents: number;
+  /** This is the most agents that the zone had at once. It is present if that is fewer than `agents`. */
+  peakAgents?: number;
   /** This is the zone's planned fraction of the load, from 0 to 1. It is present if the plan has weights. */
   share?: number;
   requests: { total: number; failed: number };

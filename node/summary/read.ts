@@ -36,6 +36,7 @@ const metric = v.variant("type", [
 ]);
 const zone = v.object({
   agents: amount,
+  peakAgents: v.exactOptional(amount),
   share: v.exactOptional(amount),
   requests: v.object({ total: amount, failed: amount }),
   metrics: v.record(v.string(), metric),

@@ -71,7 +71,11 @@ export function zoneColumns({ zones = {} }: Summary, statistics: readonly (keyof
     text: (row) => (value(row) === null ? "-" : format(value(row)!)),
   });
   return [
-    column("agents", ({ agents }) => agents, String),
+    {
+      title: "agents",
+      value: ({ agents, peakAgents = agents }) => peakAgents,
+      text: ({ agents, peakAgents }) => (peakAgents === undefined ? `${agents}` : `${peakAgents} (${agents} in all)`),
+    },
     ...(all.some(({ share }) => share !== undefined) ? [column("planned", ({ share = 0 }) => share, percent)] : []),
     column("sent", ({ requests }) => (total === 0 ? null : requests.total / total), percent),
     column("count", ({ requests }) => requests.total, String),

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { writeOutputs } from "../../node/cli/output/outputs.ts";
+import { zonesOf } from "../../node/core/summary/zones.ts";
 import { tagListText } from "../../node/plan/syntax/tag-list.ts";
 import { markdown } from "../../node/summary/markdown.ts";
 import { summaryPage } from "../../node/summary/page.ts";
@@ -51,6 +52,20 @@ it("shows a zone that sent nothing and lost its agents, and no planned share wit
     assert.doesNotMatch(text, /NaN|undefined|Infinity/);
   }
   assert.match(summaryText(fullSummary({ zones: { a: silent, b: silent } })), /ZONES +agents +sent/);
+});
+
+it("shows how many agents a zone had at once, if some were replaced", () => {
+  const taking = [
+    ["eu", 0, 10],
+    ["eu", 10, Infinity],
+    ["eu", 5, Infinity],
+    ["us", 0, 10],
+    ["us", 9, Infinity],
+  ].map(([zone, fromMs, untilMs]) => ({ zone, fromMs, untilMs }));
+  const { zones } = zonesOf({}, { ofZone: () => null }, taking, null);
+  assert.deepEqual([zones.eu.agents, zones.eu.peakAgents, zones.us.agents, zones.us.peakAgents], [3, 2, 2, undefined]);
+  const summary = readSummary(JSON.stringify(fullSummary({ zones })), "file");
+  for (const render of RENDERERS) assert.deepEqual(render(summary).match(/\d \(\d in all\)/g), ["2 (3 in all)"]);
 });
 
 it("finds the thresholds of a zone with any name, and keeps that name as text", () => {

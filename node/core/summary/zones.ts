@@ -50,6 +50,17 @@ export function emptyZoneSeries(zone: string): Series {
   return { ...zoneKeyOf(EMPTY_ZONE, { zone }), value: { type: "counter", sum: 1 } };
 }
 
+/** A member that leaves at the moment when another joins does not overlap with it. */
+function peakOf(members: readonly MemberRecord[]): number {
+  const starts = Float64Array.from(members, ({ fromMs }) => fromMs).sort();
+  const ends = Float64Array.from(members, ({ untilMs }) => untilMs).sort();
+  let gone = 0;
+  return starts.reduce((peak, atMs, i) => {
+    while (gone < ends.length && ends[gone]! <= atMs) gone++;
+    return Math.max(peak, i + 1 - gone);
+  }, 0);
+}
+
 /** `taking` are the members during the run. `finished` has those that saw it to its end, and is null until then. */
 export function zonesOf(
   { zones = [] }: Plan,
@@ -72,8 +83,10 @@ export function zonesOf(
     // No view removes the agents of a zone that took the quorum with it.
     const isGone = finished !== null && taking.length > 0 && !own.some(({ id }) => finished.has(id));
     const wasEmpty = weights.has(zone) && (isGone || readings.ofZone(EMPTY_ZONE, { zone }) !== null);
+    const peakAgents = peakOf(own);
     return {
       agents: own.length,
+      ...(peakAgents < own.length && { peakAgents }),
       ...(weights.size > 0 && { share: round((weights.get(zone) ?? 0) / sum([...weights.values()])) }),
       requests: { total: count("count"), failed: count("failed") },
       metrics: Object.fromEntries(trends),
