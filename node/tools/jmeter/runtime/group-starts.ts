@@ -9,7 +9,7 @@ import { settingsOf, type ThreadGroup } from "../plan/types.ts";
 const POLL_MS = 500;
 const POLL_MS_PER_AGENT = 100;
 /**
- * A lost agent may never report that its threads have stopped. A group with counted loops then counts as over once no
+ * A lost agent may never report that its threads have stopped. A group without a fixed end then counts as over once no
  * request has ended for this long. With less, a long pause would start the next group too early.
  */
 const QUIET_MS = 30_000;
@@ -27,6 +27,7 @@ export class GroupStarts {
   readonly #isOver: boolean[];
   #swarm: Summary | undefined;
   #pollAtMs = 0;
+  #polledAtMs = 0;
   #progressAtMs = 0;
 
   constructor(plan: Plan, gather: () => Promise<Summary | undefined>) {
@@ -63,12 +64,13 @@ export class GroupStarts {
   }
 
   #hasEnded(i: number, elapsedMs: number): boolean {
-    const { threads, curve, endMs } = this.#groups[i]!;
+    const { threads, loops, curve, endMs } = this.#groups[i]!;
     const startMs = this.startsMs[i] ?? null;
     if (startMs === null) return false;
     if (Math.max(this.stoppedHere[i]!, this.#swarm?.vuGroups?.[i]?.stoppedVus ?? 0) >= threads) return true;
     if (endMs !== undefined && elapsedMs >= startMs + endMs) return true;
-    const quietMs = elapsedMs - Math.max(this.#progressAtMs, startMs + curve.at(-1)![0]);
+    if (loops === undefined && endMs !== undefined) return false;
+    const quietMs = this.#polledAtMs - Math.max(this.#progressAtMs, startMs + curve.at(-1)![0]);
     return (this.#swarm?.agents.lost ?? 0) > 0 && quietMs > QUIET_MS;
   }
 
@@ -77,6 +79,7 @@ export class GroupStarts {
     const swarm = (await this.#gather().catch(() => undefined)) ?? this.#swarm;
     if (swarm?.requests.total !== this.#swarm?.requests.total) this.#progressAtMs = elapsedMs;
     this.#swarm = swarm;
+    this.#polledAtMs = elapsedMs;
     this.#pollAtMs = elapsedMs + Math.max(POLL_MS, POLL_MS_PER_AGENT * (swarm?.agents.reported ?? 0));
   }
 }

@@ -96,7 +96,7 @@ final class Worker {
 
   /** Returns this process's part of the threads that are to run now, in one group or with null in all. */
   double shareOf(Group only) {
-    if (users.get("stripe").get("width").asLong() == 1L << 32) return 1;
+    double width = users.get("stripe").get("width").asDouble() / (1L << 32);
     int own = 0;
     int all = 0;
     for (Group group : script.load) {
@@ -104,7 +104,8 @@ final class Worker {
       own += group.ownActive;
       all += group.allActive;
     }
-    return Math.max(1.0, own) / Math.max(1, all);
+    // A thread may outlast its share or its group by one loop.
+    return width == 1 || (all == 0 && width > 0) ? width : Math.max(1.0, own) / Math.max(1, all);
   }
 
   void died(Group group, Throwable error) {
