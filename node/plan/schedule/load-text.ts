@@ -20,6 +20,7 @@ export function loadText({ executor, startTimeMs }: Scenario): string {
 function loadOf(executor: Executor): string {
   const lasts = formatDuration(executorDurationMs(executor));
   const time = isForever(executorDurationMs(executor)) ? "until stopped" : `for ${lasts}`;
+  const limit = isForever(executorDurationMs(executor)) ? "" : `, at most ${lasts}`;
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate": {
@@ -44,8 +45,8 @@ function loadOf(executor: Executor): string {
       return `${users} virtual users ${time}`;
     }
     case "shared-iterations":
-      return `${executor.iterations} iterations shared by ${executor.vus} virtual users, at most ${lasts}`;
+      return `${executor.iterations} iterations shared by ${executor.vus} virtual users${limit}`;
     case "per-vu-iterations":
-      return `${executor.iterations} iterations by each of ${executor.vus} virtual users, at most ${lasts}`;
+      return `${executor.iterations} iterations by each of ${executor.vus} virtual users${limit}`;
   }
 }

@@ -33,6 +33,8 @@ async function startTarget(host = "127.0.0.1") {
     requests.push({ name, values, atMs: performance.now() });
     response.end("ok");
   });
+  // JMeter does not repeat a request whose idle connection the server has just closed.
+  server.keepAliveTimeout = 600_000;
   await new Promise((listening) => server.listen(0, host, listening));
   const url = `http://${host}:${server.address().port}`;
   const of = (name) => requests.filter((request) => request.name === name);
@@ -176,10 +178,10 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     using other = await startTarget("127.0.0.2");
     const { get, column, of } = target;
     const beat = (name) => [get(`/${name}/\${__threadNum}`), timer(100)];
-    const cells = [4, 2, 0, 2, 0].map((cell, i) => `<stringProp name="${i}">${cell}</stringProp>`).join("");
+    const cells = [4, 2, 0, 4, 0].map((cell, i) => `<stringProp name="${i}">${cell}</stringProp>`).join("");
     const more = `<collectionProp name="ultimatethreadgroupdata"><collectionProp name="0">${cells}</collectionProp></collectionProp>`;
-    const steps = { "Start users count": 2, "Start users period": 2, flighttime: 2 };
-    const levels = { TargetLevel: 4, RampUp: 4, Steps: 2, Hold: 0, Unit: "S" };
+    const steps = { "Start users count": 2, "Start users period": 2, flighttime: 4 };
+    const levels = { TargetLevel: 4, RampUp: 4, Steps: 2, Hold: 2, Unit: "S" };
     const precise = { throughput: 20, throughputPeriod: 1, duration: 3, batchSize: 1 };
     const plan = jmx(
       threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
@@ -214,14 +216,25 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
       stderr,
     );
     assert.deepEqual([other.requests.length, summary.errors.find(({ kind }) => kind === "blocked")?.count], [0, 1]);
-    assert.deepEqual(sorted(column("rows", 0)), range(200));
+    assert.equal(summary.requests.failed, 1);
+    const missing = range(200).filter((row) => !column("rows", 0).includes(String(row)));
+    assert.deepEqual(
+      [missing, of("rows").length],
+      [[], 200],
+      JSON.stringify([missing, summary.failures, summary.agents]),
+    );
     // An arrival of the last moment is lost if its thread is still busy, in JMeter too.
     assert.ok(of("precise").length >= 114 && of("precise").length <= 120, `${of("precise").length}`);
     const startMs = Date.parse(summary.startedAt) - performance.timeOrigin;
     for (const [name, early] of Object.entries({ ultimate: [], stepping: [1, 2], levels: [1, 2] })) {
       const threadsOf = (requests) => sorted([...new Set(requests.map(({ values }) => values[0]))]);
       assert.deepEqual(threadsOf(of(name)), range(4, 1), name);
-      assert.deepEqual(threadsOf(of(name).filter(({ atMs }) => atMs < startMs + 2000)), early, name);
+      const first = threadsOf(of(name).filter(({ atMs }) => atMs < startMs + 1900));
+      assert.deepEqual(
+        first.filter((thread) => !early.includes(thread)),
+        [],
+        `${name} started too early`,
+      );
     }
   });
 
@@ -260,7 +273,7 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     );
     const counted = threads(
       "counted",
-      { count: 9, loops: 40 },
+      { count: 9, loops: 60 },
       target.get("/loop/${__threadNum}-${__counter(TRUE)}"),
       timer(200),
     );
@@ -277,9 +290,12 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
       target.of("row").filter(({ atMs }) => Math.floor((atMs - killedMs) / 1000) === second).length;
     const counts = range(10, -1).map(countIn);
     t.diagnostic(`requests in each second from 1 s before the kill: ${counts.join(" ")}`);
-    assert.ok(counts.slice(6).every((count) => count >= 95) && counts.every((count) => count <= 105), counts.join(" "));
+    // The target's own stalls move requests between seconds, so the four seconds from the fifth on count together.
+    const rate = counts.slice(6).reduce((sum, count) => sum + count) / 4;
+    assert.ok(rate >= 95 && rate <= 105, counts.join(" "));
     for (const name of ["row", "loop"])
       assert.equal(new Set(target.column(name, 0)).size, target.of(name).length, name);
-    assert.equal(target.column("loop", 0).filter((loop) => loop.endsWith("-40")).length, 9);
+    const later = target.of("loop").filter(({ atMs }) => atMs > killedMs + 1000);
+    assert.equal(new Set(later.map(({ values }) => values[0].split("-")[0])).size, 9, "every thread goes on");
   });
 });

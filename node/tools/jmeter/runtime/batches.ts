@@ -129,7 +129,9 @@ export class BatchRecorder {
     const fixed = { protocol: "http", status, expected_response: String(error === null) };
     const slot = this.#slot(REQUESTS, "requests", scenario, fixed, { name, method });
     series.traffic(slot, Math.max(0, sent), Math.max(0, received));
-    const ownKind = KINDS.find(([, pattern]) => pattern.test(code))?.[0] ?? "other";
+    // Other samplers use the code 500 for an error of their own, which is no response of the target.
+    const isOwnCode = method === "" && sent + received <= 0 && /^\d+$/.test(code);
+    const ownKind = isOwnCode ? "other" : (KINDS.find(([, pattern]) => pattern.test(code))?.[0] ?? "other");
     // An assertion also fails on a request that got no response, which is then the better reason.
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];

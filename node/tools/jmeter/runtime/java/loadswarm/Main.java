@@ -3,12 +3,16 @@
 package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.net.httpserver.HttpServer;
 import java.io.*;
 import java.lang.reflect.Field;
+import java.net.InetSocketAddress;
 import java.util.*;
 import org.apache.commons.lang3.exception.ExceptionUtils;
 import org.apache.jmeter.JMeter;
 import org.apache.jmeter.NewDriver;
+import org.apache.jmeter.protocol.http.sampler.HTTPSamplerProxy;
+import org.apache.jmeter.threads.*;
 import org.apache.jmeter.util.JMeterUtils;
 
 public final class Main {
@@ -27,7 +31,10 @@ public final class Main {
     try {
       startJmeter(setup.get("args"));
       boolean isInspection = setup.get("kind").asText().equals("inspect");
-      if (!isInspection) Guard.install(setup.get("guard"));
+      if (!isInspection) {
+        warmUp();
+        Guard.install(setup.get("guard"));
+      }
       Script script = new Script(new File(setup.get("file").asText()));
       script.startScriptEngines();
       if (isInspection) Link.send(script.describe());
@@ -45,6 +52,27 @@ public final class Main {
         || cause instanceof ClassNotFoundException)
       return "the plan needs the class " + cause.getMessage() + ", and no plug-in of this JMeter has it";
     return cause instanceof Refusal ? cause.getMessage() : cause.toString();
+  }
+
+  /** The HTTP client takes seconds to load, which would be missing from the start of the run. */
+  private static void warmUp() throws IOException, InterruptedException {
+    if (System.getProperty("http.proxyHost") != null) return;
+    HttpServer stub = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    stub.createContext("/", exchange -> exchange.sendResponseHeaders(204, -1));
+    stub.start();
+    HTTPSamplerProxy sampler = new HTTPSamplerProxy();
+    sampler.setPath("http://127.0.0.1:" + stub.getAddress().getPort());
+    sampler.setMethod("GET");
+    sampler.setResponseTimeout("10000");
+    // Threads inherit the clients of the thread that starts them, so the main thread must have none.
+    Thread thread = new Thread(() -> {
+      JMeterContextService.getContext().setVariables(new JMeterVariables());
+      sampler.sample();
+      sampler.threadFinished();
+    });
+    thread.start();
+    thread.join();
+    stub.stop(0);
   }
 
   /** With --version, JMeter applies its properties, proxy and class path, prints its logo and returns. */

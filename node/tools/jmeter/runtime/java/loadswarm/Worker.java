@@ -48,7 +48,7 @@ final class Worker {
   private double batchAtMs = Link.nowMs();
   private double cpuMs;
 
-  Worker(Script script, JsonNode setup) throws ClassNotFoundException {
+  Worker(Script script, JsonNode setup) {
     this.script = script;
     if (!Link.isSame(script.layout(), setup.get("layout")))
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
@@ -63,8 +63,6 @@ final class Worker {
       TestBeanHelper.prepare((TestElement) listener);
       listener.testStarted();
     }
-    // The HTTP client takes about a second to load, which would delay the first samples.
-    Class.forName("org.apache.jmeter.protocol.http.sampler.HTTPHC4Impl");
     JMeterContextService.getContext().setSamplingStarted(true);
     setupData = new SetupData(script, setup);
   }
