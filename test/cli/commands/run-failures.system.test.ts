@@ -131,7 +131,7 @@ it("a plan of 5,000 steps sends each once, and its summary is short and shows th
   assert.ok(run.text.split("\n").length < 120, run.text);
   assert.match(
     run.text,
-    /4980 more checks[^]*\/item\/4321 +1 +100%[^]*4980 more steps[^]*\/item\/4321\n +✗ status 503/,
+    /4980 more checks[^]*\/item\/4321 +1 +100\.00%[^]*4980 more steps[^]*\/item\/4321\n +✗ status 503/,
   );
   const { stdout } = await loadswarm("report", run.file, "--all-steps");
   assert.equal(new Set(stdout.match(/\/item\/\d+(?= +1 )/g)).size, 5000);
