@@ -98,13 +98,8 @@ export function poolsOf(plan: Plan): readonly Pool[] {
 
 function sequencesOf({ executor, sequences = 0 }: Scenario, scenario: number): Pool[] {
   const vus = plannedVus(executor);
-  return new Array<Pool>(sequences).fill({
-    kind: "sequence",
-    scenario,
-    vus,
-    total: MAX_SCRIPT_NUMBER,
-    isMovable: true,
-  });
+  const pool: Pool = { kind: "sequence", scenario, vus, total: MAX_SCRIPT_NUMBER, isMovable: true };
+  return Array.from({ length: sequences }, () => pool);
 }
 
 function poolsOfScenario(plan: Plan, { executor, exec, vuTables = [] }: Scenario, scenario: number): Pool[] {
