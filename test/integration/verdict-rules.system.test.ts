@@ -15,6 +15,9 @@ import { group, http, jmx, script, timer } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
+// A JVM is saturated when it uses all of its cores, and a busy machine gives it one at most.
+process.env.JVM_ARGS = "-XX:ActiveProcessorCount=1 -XX:TieredStopAtLevel=1";
+
 /** Each column writes a test whose iterations `get`, stay `idle`, keep the CPU `busy` or `throw`, and returns its command. */
 const COLUMNS = {
   plan({ write, target, does, seconds }) {
@@ -76,7 +79,9 @@ ${does === "busy" ? computing : ""}`;
         script("for (end = System.currentTimeMillis() + 300; System.currentTimeMillis() < end; );") + http(target, "/"),
       throw: script("throw new Exception();"),
     }[does];
-    const plan = jmx(group({ threads: 9, seconds }, body, timer(100)));
+    const plan = jmx(
+      group({ threads: does === "busy" ? 60 : 9, seconds: does === "busy" ? 2 * seconds : seconds }, body, timer(100)),
+    );
     return ["jmeter", "-n", "-t", write("plan.jmx", plan), "--jmeter", JMETER.home];
   },
 };
@@ -110,8 +115,15 @@ const ROWS = {
     plan: null,
     all: [0, /^INCOMPLETE: every iteration ended with an exception/],
     Locust: [1, /^FAILED: .*every iteration ended with an exception/],
+    // JMeter makes a failed sample of the exception.
+    JMeter: [0, /^INCOMPLETE: (\d+) of \1 requests failed/],
   },
-  "a saturated generator": { test: { does: "busy", seconds: 6 }, all: [111, OVERLOADED], Locust: [0, OVERLOADED] },
+  "a saturated generator": {
+    test: { does: "busy", seconds: 6 },
+    all: [111, OVERLOADED],
+    Locust: [0, OVERLOADED],
+    JMeter: [0, OVERLOADED],
+  },
 };
 const LOST = [111, /^INCOMPLETE: .*1 agent lost/];
 
