@@ -90,7 +90,10 @@ const { values, positionals } = parseArgs({
   // These benchmarks read their own options.
   args: process.argv
     .slice(2)
-    .filter((arg, i) => !["swarm", "dashboards", "traces"].includes(process.argv[2]!) || i === 0 || arg === "--help"),
+    .filter(
+      (arg, i) =>
+        !["swarm", "dashboards", "traces", "jmeter"].includes(process.argv[2]!) || i === 0 || arg === "--help",
+    ),
   options: {
     only: { type: "string" },
     tools: { type: "string" },

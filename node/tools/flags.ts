@@ -12,6 +12,7 @@ export { OPTIONS as K6_OPTIONS } from "./k6/plan/option-table.ts";
 /**
  * Each of these tools runs in a program that an agent must be given with `option`, whose name is `Traits.program`. The
  * name of `imageFlag` is that of the flag of `up`, of the chart's value and of the Dockerfile's target.
+ * `variables` are those of the user's shell by which the program is found.
  */
 export const PROGRAMS = [locust.PROGRAM, jmeter.PROGRAM] as const;
 

@@ -8,7 +8,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
-import { programsIn } from "../../tools/flags.ts";
+import { PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
 import { type Job, jobObjects } from "../cluster/job-objects.ts";
@@ -29,7 +29,8 @@ const MAX_NAME_LENGTH = 52;
 /** `kubectl apply` without --server-side copies an object into an annotation of at most this size. */
 const MAX_ANNOTATION_BYTES = 256 * 1024;
 /** The Job gets no variable of the user's shell, so the test is loaded here with only those that find programs. */
-const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|VIRTUAL_ENV|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
+const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
+const FIND_PROGRAMS = new Set<string>(PROGRAMS.flatMap(({ variables }) => variables));
 /** The swarm's own ConfigMaps have these names. */
 const OF_THE_SWARM = /^loadswarm(-plan)?$/;
 const PATH_OPTIONS = new Set(["FILE", "GLOB", "RUN|FILE"]);
@@ -44,7 +45,9 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const env =
     variables === null
       ? io.env
-      : Object.fromEntries(Object.entries(io.env).filter(([name]) => OF_THIS_MACHINE.test(name)));
+      : Object.fromEntries(
+          Object.entries(io.env).filter(([name]) => OF_THIS_MACHINE.test(name) || FIND_PROGRAMS.has(name)),
+        );
   const options = { ...values, env: [...(variables ?? []), ...values.env] };
   const loaded = await loadSource(source, options, { ...io, env });
   const files = filesOf(source, { ...loaded, files: [...loaded.files, ...(await baselineFiles(values))] });

@@ -14,6 +14,7 @@ export const PROGRAM = {
     ...toggle("jmeter", "run JMeter plans too, with an image of the Dockerfile's target jmeter"),
     default: null,
   },
+  variables: ["JMETER_HOME", "JAVA_HOME"],
   pathInImage: "/opt/jmeter",
   tests: "JMeter plans",
 } as const;

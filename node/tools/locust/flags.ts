@@ -14,6 +14,7 @@ export const PROGRAM = {
     ...toggle("locust", "run locustfiles too, with an image of the Dockerfile's target locust"),
     default: null,
   },
+  variables: ["VIRTUAL_ENV"],
   pathInImage: "/opt/locust/bin/python",
   tests: "locustfiles",
 } as const;
