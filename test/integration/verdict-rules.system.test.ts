@@ -15,8 +15,8 @@ import { group, http, jmx, script, timer } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
-// A JVM is saturated when it uses all of its cores, and a busy machine gives it one at most.
-process.env.JVM_ARGS = "-XX:ActiveProcessorCount=1 -XX:TieredStopAtLevel=1";
+// The optimising compiler would cost more than it saves in these short runs.
+process.env.JVM_ARGS = "-XX:TieredStopAtLevel=1";
 
 /** Each column writes a test whose iterations `get`, stay `idle`, keep the CPU `busy` or `throw`, and returns its command. */
 const COLUMNS = {
@@ -75,13 +75,9 @@ ${does === "busy" ? computing : ""}`;
     const body = {
       get: http(target, "/", { timeoutMs: 3000 }),
       idle: script("SampleResult.setIgnore();"),
-      busy:
-        script("for (end = System.currentTimeMillis() + 300; System.currentTimeMillis() < end; );") + http(target, "/"),
       throw: script("throw new Exception();"),
     }[does];
-    const plan = jmx(
-      group({ threads: does === "busy" ? 60 : 9, seconds: does === "busy" ? 2 * seconds : seconds }, body, timer(100)),
-    );
+    const plan = jmx(group({ threads: 9, seconds }, body, timer(100)));
     return ["jmeter", "-n", "-t", write("plan.jmx", plan), "--jmeter", JMETER.home];
   },
 };
@@ -122,7 +118,8 @@ const ROWS = {
     test: { does: "busy", seconds: 6 },
     all: [111, OVERLOADED],
     Locust: [0, OVERLOADED],
-    JMeter: [0, OVERLOADED],
+    // A JVM counts as saturated only when it gets all of its cores, which a busy machine does not give it.
+    JMeter: null,
   },
 };
 const LOST = [111, /^INCOMPLETE: .*1 agent lost/];
