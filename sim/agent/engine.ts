@@ -192,9 +192,7 @@ export class SimulatedEngine {
   /** Calls `each` for every running plan with the share that this agent holds and the share that it actually offers. */
   shares(localMs: number, each: (plan: string, held: number, offered: number) => void): void {
     if (this.#work.size + this.#vusWork.size + this.#fixedWork.size === 0) return;
-    for (const { assignment, ranges } of this.#fixedWork.values()) {
-      const table = ranges.tables[0]!;
-      const width = table.hasAny() ? table.vus().length / table.pool.vus : 0;
+    for (const { assignment, width } of this.#fixedWork.values()) {
       if (width > 0) each(assignment.plan.name, width, this.#offered({ width, assignment }, localMs));
     }
     for (const work of this.#vusWork.values()) {

@@ -51,6 +51,14 @@ export class FixedIterationsWork {
     this.#assignment = assignment;
   }
 
+  /** The fraction of the VUs that have work here. Only with shared iterations does a VU take the rounds of others. */
+  get width(): number {
+    const table = this.ranges.tables[0]!;
+    if (!table.hasAny()) return 0;
+    const isShared = this.#executor.kind === "shared-iterations";
+    return table.vus().filter((vu) => isShared || table.left(vu) > 0).length / table.pool.vus;
+  }
+
   get state(): "busy" | "idle" | "done" {
     const table = this.ranges.tables[0]!;
     if (this.#hasEnded) return "done";
