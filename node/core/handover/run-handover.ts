@@ -37,6 +37,7 @@ export class RunHandover {
   readonly #blocks: Blocks;
   /** The engine had these ranges at its latest report, which is outdated until it has applied the order `#awaited`. */
   #held: readonly Range[] = [];
+  #usedUp: readonly Range[] = [];
   #applied = 0;
   #awaited = 0;
   #sequence = 0;
@@ -84,6 +85,7 @@ export class RunHandover {
   /** Takes a report of the engine. It is absent if the engine's process has died, together with its ranges. */
   report(run: RunRecord, report: RangeReport | undefined, isLast: boolean, atMs: number): void {
     this.#held = report?.held ?? [];
+    this.#usedUp = report?.usedUp ?? [];
     if (report !== undefined) {
       this.#applied = Math.max(this.#applied, report.applied);
       this.orders = this.orders.filter(({ sequence }) => sequence > report.applied);
@@ -173,10 +175,9 @@ export class RunHandover {
     const add = this.#route(destinationOf, mayAdd);
     // The last agent of a zone would wait in vain for a recipient before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    this.#order(
-      moving.filter((range) => !reservation.covers(range)),
-      add,
-    );
+    // A VU without rounds of its own must stop here too when it moves, because its new owner may get other rounds of it.
+    const usedUp = isCurrent ? this.#usedUp.filter((range) => isNeeded(range) && moves(range)) : [];
+    this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);
     for (const [sequence, transfer] of this.#transfers) {
       const { to, ranges, sentAtMs } = transfer;
       // A member that was removed may come back.

@@ -75,6 +75,8 @@ export interface RangeReport {
   /** The sequence of the last order that was applied. */
   readonly applied: number;
   readonly held: readonly Range[];
+  /** These VUs have used up their own shared iterations, and take those of the agent's other VUs. Their ranges are empty. */
+  readonly usedUp?: readonly Range[];
   /** Each range is listed here once, after which the engine knows nothing of it. */
   readonly released: readonly Range[];
   /** For each pool, whether a thread has run into its limit or has no numbers left. */

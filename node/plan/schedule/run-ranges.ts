@@ -10,6 +10,8 @@ export class RunRanges {
   readonly memories: readonly SharedArrayBuffer[];
   readonly tables: readonly RangeTable[];
   readonly #threads: number;
+  /** For each pool, whether its numbers are shared iterations. */
+  readonly #isShared: readonly boolean[];
   #applied: number;
   #limits: readonly number[] = [];
   #released: Range[] = [];
@@ -24,6 +26,9 @@ export class RunRanges {
     this.memories = pools.map((pool) => allocateRanges(pool, threads));
     this.tables = pools.map((pool, i) => new RangeTable(pool, this.memories[i]!));
     this.#threads = threads;
+    this.#isShared = pools.map(
+      ({ kind, scenario }) => kind === "iterations" && plan.scenarios[scenario]!.executor.kind === "shared-iterations",
+    );
     this.#applied = applied;
   }
 
@@ -80,15 +85,19 @@ export class RunRanges {
   /** The last report of a run gives back all that is left. */
   report(state: "busy" | "idle" | "done"): RangeReport {
     const held: Range[] = [];
+    const usedUp: Range[] = [];
     this.tables.forEach((table, pool) => {
       for (const vu of table.pool.isMovable ? table.vus() : []) {
         const rounds = table.roundsOf(vu);
         if (state === "done") this.#release(pool, vu);
         else if (rounds.from < rounds.to) held.push({ pool, vu, ...rounds });
+        else if (this.#isShared[pool] && table.hasAny()) usedUp.push({ pool, vu, ...rounds });
       }
     });
     const isLimited = this.tables.map((table) => table.isLimited);
-    return { applied: this.#applied, held, released: this.#released.splice(0), isLimited, isIdle: state === "idle" };
+    const released = this.#released.splice(0);
+    const isIdle = state === "idle";
+    return { applied: this.#applied, held, ...(usedUp.length > 0 && { usedUp }), released, isLimited, isIdle };
   }
 
   #release(pool: number, vu: number): void {

@@ -58,6 +58,10 @@ for (const [what, name, seed] of [
 ] as const)
   it(what, () => void assertGuarantees(scenarioNamed(name), 20, seed));
 
+it("a VU that has used up its shared iterations stops on its former agent when it moves", () => {
+  assertGuarantees({ ...scenarioNamed("fixed-mixture"), executor: "shared-iterations" }, 20, 17);
+});
+
 it("a loss that takes three view changes is taken over within 7 s", () => {
   assertGuarantees(scenarioNamed("silent-minority"), 21, 221);
 });
