@@ -65,11 +65,13 @@ export const RESTARTS: readonly Scenario[] = [
     ],
     { loadS: 22, seconds: 45, guarantees: [{ name: "one view", withinMs: 30_000 }] },
   ),
+  // An agent that is killed together with its backup loses all its remaining iterations, and the killed agents may have had
+  // nearly all VUs. So only the first 3 s of the 24 s of work are certain to be done.
   resume("fixed", "during fixed iterations, 70 % are killed and restart", [most([3, 4])], {
     executor: "per-vu-iterations",
     loadS: 24,
     seconds: 55,
-    guarantees: [{ name: "each once", missing: 0.8 }],
+    guarantees: [{ name: "each once", missing: 1 - 3 / 24 }],
   }),
   resume("numbers", "70 % are killed and restart while a script's VUs number their iterations", [most([3, 4])], {
     executor: "script-vus",
