@@ -71,6 +71,10 @@ const MEMBER = {
 const SWARM = shape("Information about the swarm", {
   self: TEXT,
   quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },
+  otherSwarmRuns: {
+    type: "integer",
+    description: "The active runs of another swarm, which is above 0 while the agents form two swarms",
+  },
   slowedBy: {
     type: "number",
     description: "The factor on all timeouts, which is above 1 while a shortage of CPU slows the swarm",

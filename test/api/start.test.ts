@@ -44,7 +44,7 @@ describe("two agents", () => {
       weight: 1,
       share: 0.5,
       api: agents[1]!.apiUrl,
-      protocolLevel: 3,
+      protocolLevel: 4,
       outdated: false,
     });
   });
