@@ -17,7 +17,7 @@ import { Results } from "./results.ts";
 /** How many files run at a time. A system test starts several processes, so more of them would starve two cores. */
 const CONCURRENCY = {
   quick: { alone: 1, shared: 4, background: 2 },
-  system: { alone: 1, shared: 2, background: 2 },
+  system: { alone: 1, shared: 3, background: 2 },
 };
 
 const REPORTER = fileURLToPath(new URL("reporter.ts", import.meta.url));
