@@ -126,7 +126,7 @@ const CHECKS = {
   "fails a threshold for the slow zone alone, and marks that zone in the text and the report"() {
     const crossed = calm.summary.thresholds.filter(({ ok, noData }) => !ok || noData).map(({ metric }) => metric);
     assert.deepEqual([calm.code, crossed], [99, ["http_req_duration{zone:asia}"]], calm.output);
-    assert.match(calm.output, /ZONES.*\n +eu +3 +70%.*\n +us +2 +20%.*\n +asia ✗ +2 +10%/);
+    assert.match(calm.output, /ZONES.*\n +eu +3 +70\.00%.*\n +us +2 +20\.00%.*\n +asia ✗ +2 +10\.00%/);
     assert.deepEqual(calm.page.match(/\w+(?=<p class="bad">✗)/g), ["asia"]);
   },
   "keeps the shares once a killed agent of each zone is taken over, and sends nothing twice"() {
