@@ -1,5 +1,5 @@
 // Tests that decodeFrame returns a frame or throws WIRE_INVALID for any bytes, and that every valid frame round-trips.
-// The cost of decoding is tested in bounds.test.ts.
+// The cost of decoding is tested in bounds.system.test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
