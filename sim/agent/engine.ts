@@ -359,7 +359,7 @@ export class SimulatedEngine {
       if (!this.#hasCapacity(work)) work.late++;
       else if (sentMs <= leaseMs && !backlog.isLate(arrival.atMs, sentMs)) {
         backlog.onDelay(sentMs, sentMs - arrival.atMs);
-        this.#send(work, arrival, sentMs);
+        this.#send(work, backlog.exchange(arrival.k, arrival.atMs) ?? arrival, sentMs);
       } else if (!backlog.add(arrival, sentMs)) work.late++;
     }
     this.#makeUp(work, nowMs, leaseMs);

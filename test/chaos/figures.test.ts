@@ -64,12 +64,14 @@ describe("recovery", () => {
   const without = (fromMs: number, toMs: number) => log((_, atMs) => (due(fromMs, toMs, atMs) ? [] : [atMs]));
   const halved = log((k, atMs) => (due(3000, 5000, atMs) && k % 2 === 0 ? [] : [atMs]));
   const late = log((_, atMs) => [due(3000, 5000, atMs) ? atMs + 3000 : atMs]);
+  const exchanged = log((k, atMs) => [due(2000, 6000, atMs) && k % 2 === 0 ? atMs + 1000 : atMs]);
   const twiceOfSome = log((k, atMs) => (due(3000, 5000, atMs) ? (k % 2 === 0 ? [] : [atMs, atMs]) : [atMs]));
   const rows = [
     { name: "takes no time in a run that follows the plan", hits: log(), stall: calm, ms: 0, lowest: 1 },
     { name: "takes two seconds after two empty seconds", hits: without(3000, 5000), stall: calm, ms: 1990, lowest: 0 },
     { name: "takes two seconds after two seconds at half the rate", hits: halved, stall: calm, ms: 1970, lowest: 0.5 },
     { name: "does not count late requests", hits: late, stall: calm, ms: 1990, lowest: 0 },
+    { name: "counts an arrival in whose place an older one came", hits: exchanged, stall: calm, ms: 0, lowest: 1 },
     {
       name: "does not count duplicates in place of missing arrivals",
       hits: twiceOfSome,

@@ -11,6 +11,8 @@ export const WINDOW_MS = 1000;
 const FULL = 0.99;
 /** A request that arrives more than this long after its due time counts as missing. */
 const ON_TIME_MS = 1000;
+/** A request that takes the place of an arrival comes within one or two periods of this length after its due time. */
+const PERIOD_MS = 50;
 /** At most this much CPU wait is excused per window, because most waits are short and drop no requests. */
 const MAX_EXCUSED_MS = 50;
 /**
@@ -76,7 +78,7 @@ export interface Recovery {
 
 /**
  * Measures how well the arrivals due in an interval kept to the schedule. Each arrival counts once, and only if it was
- * on time.
+ * on time, or if its agent sent an older arrival in its place (node/plan/schedule/late-backlog.ts).
  */
 export function recovery(
   hits: readonly Hit[],
@@ -89,8 +91,13 @@ export function recovery(
   const from = Math.max(0, Math.ceil(((fromMs - startMs) * rate) / 1000));
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
-  for (const { atMs, k } of hits) {
-    if (k >= from && k < to && atMs - dueMs(k) < ON_TIME_MS) kept[k - from] = 1;
+  const periodOf = ({ from: sender }: Hit, atMs: number): string => `${sender} ${Math.floor(atMs / PERIOD_MS)}`;
+  const late = hits.filter(({ atMs, k }) => atMs - dueMs(k) > ON_TIME_MS - PERIOD_MS);
+  const lateAt = new Set(late.flatMap((hit) => [periodOf(hit, hit.atMs), periodOf(hit, hit.atMs - PERIOD_MS)]));
+  for (const hit of hits) {
+    const { atMs, k } = hit;
+    const isKept = atMs - dueMs(k) < ON_TIME_MS || lateAt.has(periodOf(hit, dueMs(k)));
+    if (k >= from && k < to && isKept) kept[k - from] = 1;
   }
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));

@@ -173,7 +173,16 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (vu === null) return this.#backlog.add({ k, atMs }, nowMs);
     this.#backlog.onStart(k, nowMs - atMs);
     this.#late.onDelay(nowMs, nowMs - atMs);
-    inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
+    const older = this.#late.exchange(k, atMs);
+    if (older === null) inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
+    else this.#startLate(older, vu, startMs);
+  }
+
+  /** The generator chose this arrival's wait, so it counts as pacing error and not as the target's latency. */
+  #startLate({ k, atMs }: Arrival, vu: number, startMs: number): void {
+    const { arena, scenario, inFlight, clock } = this.#options;
+    arena.waited(scenario, startMs - clock.monotonicOf(atMs));
+    inFlight.start(k, vu, null, this.#ended, startMs);
   }
 
   /** Swarm time steps forward after the host was paused. Other agents may have sent the arrivals that it has skipped. */
@@ -215,16 +224,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       if (starts >= limit) return limit > 0;
       const startMs = monotonicMs();
       if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
-      const { k, atMs } = late.oldest!;
+      const { k } = late.oldest!;
       const vu = inFlight.size < this.#slots && worker.inFlight < MAX_IN_FLIGHT_PER_WORKER ? this.#vus.take(k) : null;
       if (vu === null) break;
-      late.shift();
+      const arrival = late.shift();
       arena.takeDeferred(scenario, true);
       // An arrival that is on time may wait for this VU as it would after any other late start.
       this.#backlog.onStart(k, LATE_LIMIT_MS);
-      // The generator chose this wait, so it counts as pacing error and not as the target's latency.
-      arena.waited(scenario, startMs - clock.monotonicOf(atMs));
-      inFlight.start(k, vu, null, this.#ended, startMs);
+      this.#startLate(arrival, vu, startMs);
     }
     return false;
   }

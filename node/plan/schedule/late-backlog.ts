@@ -26,11 +26,16 @@ const TIMER_ERROR_MS = 2;
 const MAX_SLOT_DELAY_MS = 20;
 /**
  * The backlog holds this many seconds of its owner's arrivals, within the two bounds below. Each second takes 25 s to
- * make up, so a larger value gives longer latencies and lets a generator fall further behind unnoticed.
+ * make up, so a larger value lets a generator fall further behind unnoticed.
  */
 const BACKLOG_SECONDS = 2;
 const MIN_BACKLOG = 4;
 const MAX_BACKLOG = 200_000;
+/**
+ * An arrival that has waited this long takes the place of the next one that is due. With less, more arrivals would be late
+ * by less. With more, fewer would be late by more.
+ */
+const EXCHANGE_AFTER_MS = 1000;
 /** Delays are remembered in periods of this length, for at least a second. */
 const PERIOD_MS = 250;
 const PERIODS = 1000 / PERIOD_MS + 1;
@@ -53,11 +58,16 @@ export interface BacklogSchedule {
   readonly late?: LateOrders | undefined;
 }
 
+interface Waiting extends Arrival {
+  /** True if the arrival was on time, and an older one has started in its place. */
+  readonly wasExchanged?: true;
+}
+
 export class LateBacklog {
   #schedule: BacklogSchedule;
   #curve: RateCurve;
   readonly #limitMs: number;
-  #arrivals: Arrival[] = [];
+  #arrivals: Waiting[] = [];
   #first = 0;
   /** The slots are the instants at which this owner may make up an arrival. They are computed when first needed. */
   #slots: OwnArrivals | null = null;
@@ -79,7 +89,7 @@ export class LateBacklog {
   }
 
   /** The arrival that is made up next. */
-  get oldest(): Arrival | undefined {
+  get oldest(): Waiting | undefined {
     return this.#arrivals[this.#first];
   }
 
@@ -184,6 +194,19 @@ export class LateBacklog {
     return false;
   }
 
+  /**
+   * Arrival `k` is about to start on time. Returns an arrival that has waited long and should start instead, or null. `k`
+   * then waits in its place, so the target gets the same load, and no arrival waits until the whole backlog has drained.
+   */
+  exchange(k: number, atMs: number): Arrival | null {
+    const { oldest } = this;
+    if (oldest === undefined || atMs - oldest.atMs < EXCHANGE_AFTER_MS) return null;
+    // An arrival of another connection might find that connection busy.
+    if ((k - oldest.k) % (this.#schedule.executor.connections ?? 1) !== 0) return null;
+    this.#arrivals.push({ k, atMs, wasExchanged: true });
+    return this.shift();
+  }
+
   /** Removes the oldest arrival and returns it. */
   shift(): Arrival {
     const arrival = this.#arrivals[this.#first++]!;
@@ -207,7 +230,8 @@ export class LateBacklog {
    * arrival that stays within that need not wait. At one per second, it may be a whole second late.
    */
   #fitsAtOnce(nowMs: number): boolean {
-    const { atMs } = this.oldest!;
+    const { atMs, wasExchanged } = this.oldest!;
+    if (wasExchanged) return false;
     const rate = this.#curve.rateAt(atMs - this.#schedule.startMs);
     return rate < LOW_RATE && 1 + (nowMs - atMs) / 1000 < Math.ceil(rate * (1 + LATE_LIMIT_MS / 1000)) / rate;
   }

@@ -10,6 +10,7 @@ import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../node/engine/recording/shape.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
+import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { cut, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
@@ -415,16 +416,39 @@ for (const [what, stalls, madeUp] of [
   });
 }
 
-test("late arrivals are made up during the run, and do not delay those that are on time", () => {
+test("late arrivals are made up during the run, which delays few of the others and leaves no gap", () => {
   const { ks, startsMs, busiest } = stalled(long, [[1_000, 200]]);
   assert.deepEqual([busiest, startsMs.at(-1)], [1_040, 9_999]);
-  assert.ok(ks.every((k, i) => k < 1_200 || startsMs[i] === k));
+  assert.deepEqual([...new Set(startsMs)], [...range(0, 1_000), ...range(1_200, 10_000)]);
+  assert.ok(ks.filter((k, i) => k >= 1_200 && startsMs[i] !== k).length < 500);
 });
+
+for (const [perSecond, stallMs, connections, waitMs, busiestAllowed] of [
+  [40, 100, undefined, 1_025, 42],
+  [10, 700, undefined, 1_100, 11],
+  [1_000, 700, undefined, 1_001, 1_050],
+  [1_000, 2_000, undefined, 2_000, 1_050],
+  [1_000, 700, 100, 1_200, 1_050],
+] as const) {
+  test(`no arrival waits over ${waitMs} ms after a stall of ${stallMs} ms at ${perSecond}/s with ${connections ?? "any"} connections`, () => {
+    const executor = { ...(rate(perSecond, perSecond, 10_000) as ArrivalRateExecutor), connections };
+    const { ks, startsMs, busiest } = stalled(executor, [[1_000, stallMs]], (_atMs, { ends, vus }) => {
+      for (const [i, vu] of vus.splice(0).entries()) ends[i]({ vu } as Iteration, 0);
+    });
+    assert.deepEqual(
+      ks.toSorted((a, b) => a - b),
+      range(0, 10 * perSecond),
+    );
+    const longestMs = Math.max(...ks.map((k, i) => startsMs[i] - (1_000 * k) / perSecond));
+    assert.ok(longestMs <= waitMs && busiest <= busiestAllowed, `${longestMs} ms, ${busiest} in a second`);
+  });
+}
 
 test("the wait of an arrival that is made up counts as pacing error, and not as latency", () => {
   const { intendedMsOf, arena } = stalled(long, [[1_000, 200]]);
   assert.deepEqual([intendedMsOf.get(1_174), intendedMsOf.get(1_175)], [null, START + 1_175]);
-  assert.ok(arena.totals().scenarios[0].pacing.max > 4_000);
+  const late = [...intendedMsOf.values()].filter((intendedMs) => intendedMs === null);
+  assert.equal(sketchCount(arena.totals().scenarios[0].pacing), late.length);
 });
 
 test("what exceeds two seconds of arrivals is dropped as late", () => {
