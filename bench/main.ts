@@ -52,6 +52,9 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --first N starts only N agents at once, and then doubles the swarm until it is whole.
               --per-process N lets N agents share a process, if memory is short.
               --slower N slows time down N times, and --logs DIR keeps the logs and the summary.
+  agents      Compare the CPU time of three agents and the command with k6's, for ordinary scripts at a set rate and
+              at full speed. The measurement begins --skip seconds after the first request.
+              --only one,named,distinct,named-fast,typical  --tools k6,loadswarm  --skip 15  --seconds 20
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   dashboards  Measure the CPU time that Prometheus needs to load each dashboard, and exit with 1 if one needs too much.
               --agents 200  --only run-overview,…  --histograms native,classic  --rounds 3
@@ -82,6 +85,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   libraries: () => import("./libraries/compare.ts"),
   dashboards: () => import("./dashboards/dashboards.ts"),
   traces: () => import("./traces.ts"),
+  agents: () => import("./k6-on-agents.ts"),
   swarm: () => import("./swarm/swarm.ts"),
 };
 
@@ -92,7 +96,9 @@ const { values, positionals } = parseArgs({
     .slice(2)
     .filter(
       (arg, i) =>
-        !["swarm", "dashboards", "traces", "jmeter"].includes(process.argv[2]!) || i === 0 || arg === "--help",
+        !["swarm", "agents", "dashboards", "traces", "jmeter"].includes(process.argv[2]!) ||
+        i === 0 ||
+        arg === "--help",
     ),
   options: {
     only: { type: "string" },

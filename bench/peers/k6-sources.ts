@@ -76,12 +76,48 @@ export default function () {
 }
 `;
 
+/** Gets one URL, or a URL that was never seen, with or without a name tag. */
+export function getItem(urls: "one" | "named" | "distinct"): string {
+  return `${IMPORTS}
+export default function () {
+  const id = ${urls === "one" ? "1" : "Math.floor(Math.random() * 1e6)"};
+  const res = http.get(\`\${__ENV.BASE}/item/\${id}\`, { tags: { ${urls === "named" ? 'name: "item"' : ""} } });
+  check(res, { found: (r) => r.status === 200 });
+}
+`;
+}
+
+/** This is a script as people write it, in which the URL, a header and the body differ for each request. */
+export const TYPICAL = `import http from "k6/http";
+import { check, group } from "k6";
+import { Trend } from "k6/metrics";
+const waiting = new Trend("order_waiting", true);
+export default function () {
+  group("order", () => {
+    const id = Math.floor(Math.random() * 1e6);
+    const body = JSON.stringify({ item: id, quantity: 1 + (__ITER % 5), note: \`order \${__ITER} of user \${__VU}\` });
+    const res = http.post(\`\${__ENV.BASE}/items/\${id}/orders\`, body, {
+      headers: { "Content-Type": "application/json", "X-Request-Id": \`\${__VU}-\${__ITER}\` },
+      tags: { name: "order" },
+    });
+    check(res, {
+      "status is 200": (r) => r.status === 200,
+      "is JSON": (r) => r.headers["Content-Type"].includes("json"),
+      "has the title": (r) => r.json("title") === "${NEEDLE}",
+    });
+    waiting.add(res.timings.waiting);
+  });
+}
+`;
+
 export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   bare: BARE,
   flow: THREE_STEPS,
   json: catalogCheck(`r.json().items[${CHECKED_ITEM}].title`),
   open: TEMPLATED,
   "script-get": GET_AND_CHECK,
+  "script-named": getItem("named"),
+  "script-typical": TYPICAL,
   "script-flow": THREE_STEPS,
   "script-long": recorded(),
   "script-failing": recorded(),

@@ -110,7 +110,7 @@ function cpuSecondsBelow(parent: number): number {
   }, 0);
 }
 
-function childrenOf(pid: number): number[] {
+export function childrenOf(pid: number): number[] {
   return readIf(`/proc/${pid}/task/${pid}/children`)
     .split(" ")
     .filter((text) => text !== "")
@@ -118,7 +118,7 @@ function childrenOf(pid: number): number[] {
 }
 
 /** Reads a file of /proc, and returns an empty string if the process has exited. */
-function readIf(file: string): string {
+export function readIf(file: string): string {
   try {
     return readFileSync(file, "utf8");
   } catch {

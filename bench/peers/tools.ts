@@ -168,6 +168,8 @@ const PEERS: readonly Tool[] = [
       "json",
       "open",
       "script-get",
+      "script-named",
+      "script-typical",
       "script-flow",
       "script-long",
       "script-failing",

@@ -10,6 +10,8 @@ export const WORKLOADS = [
   "open",
   "h2",
   "script-get",
+  "script-named",
+  "script-typical",
   "script-flow",
   "script-long",
   "script-failing",
@@ -44,6 +46,8 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   },
   h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
   "script-get": { title: "Our k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
+  "script-named": { title: "Our k6 script with an id in the URL and a name tag", port: "plain", goals: { k6: 6 } },
+  "script-typical": { title: "Our k6 script as people write it", port: "plain", goals: { k6: 5 } },
   "script-flow": { title: "Our k6 script with three steps", port: "plain", goals: { k6: 8 } },
   "script-long": {
     title: "Our imitation of a stranger's k6 script with 550 requests",
