@@ -1,9 +1,12 @@
 // Defines the routes by which a command exchanges messages with the processes of its run, one agent at a time.
 
+import { type IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { pipeline } from "node:stream";
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { LoadswarmError } from "../common/errors.ts";
-import { readMailRequest } from "../engine/base/mail-schema.ts";
+import { PUSH_PROTOCOL, readMailRequest } from "../engine/base/mail-schema.ts";
 import { MAX_CALL_BYTES } from "../mesh/network.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
 import { RUN_PARAMS } from "./runs.ts";
@@ -40,9 +43,31 @@ export function messagesRoutes(server: FastifyInstance, agent: () => Agent): voi
     agent().messages.exchange(params.run, query.member, readMailRequest(query)),
   );
   const schema = schemaOf("Send messages to one agent's processes, as the command that has started the run", DELIVERY);
-  server.post<Route>(PATH, { schema, bodyLimit: MAX_CALL_BYTES }, async ({ params, query, body }) =>
-    agent().messages.exchange(params.run, query.member, readMailRequest({ ...query, letters: jsonOf(body) })),
-  );
+  const upgraded = routeUpgrades(server);
+  server.post<Route>(PATH, { schema, bodyLimit: MAX_CALL_BYTES }, async ({ params, query, body, socket }, reply) => {
+    const { messages } = agent();
+    if (!upgraded.has(socket))
+      return messages.exchange(params.run, query.member, readMailRequest({ ...query, letters: jsonOf(body) }));
+    const stream = await messages.open(params.run, query.member, query.follower);
+    reply.raw.on("finish", () => pipeline(socket, stream, socket, () => socket.destroy()));
+    return reply.code(101).headers({ connection: "upgrade", upgrade: PUSH_PROTOCOL }).send();
+  });
+}
+
+/** Passes the requests for a stream through the usual checks and routes, and returns their sockets that are open. */
+function routeUpgrades(server: FastifyInstance): ReadonlySet<Socket> {
+  const sockets = new Set<Socket>();
+  // Clients that offer another protocol, such as h2c, must get the usual response.
+  const shouldUpgradeCallback = ({ method, headers }: IncomingMessage): boolean =>
+    method === "POST" && headers.upgrade === PUSH_PROTOCOL && headers["content-length"] === "0";
+  Object.assign(server.server, { shouldUpgradeCallback }).on("upgrade", (request: IncomingMessage, socket: Socket) => {
+    sockets.add(socket.on("error", () => {}).on("close", () => sockets.delete(socket)));
+    const response = new ServerResponse(request);
+    response.on("finish", () => response.statusCode === 101 || socket.destroySoon()).assignSocket(socket);
+    server.routing(request, response);
+  });
+  server.addHook("preClose", async () => sockets.forEach((socket) => socket.destroy()));
+  return sockets;
 }
 
 function jsonOf(body: string): unknown {

@@ -3,17 +3,18 @@
 // Each message is its length and then chunks. The receiver asks for every chunk after the first with one byte, so a
 // heartbeat that shares the connection never waits behind more than one chunk.
 
+import { Duplex } from "node:stream";
 import type { Stream } from "@libp2p/interface";
 import { byteStream } from "@libp2p/utils";
 import type { Host } from "./host.ts";
-import { type CallNetwork, MAX_CALL_BYTES, type Reachable } from "./network.ts";
+import { MAX_CALL_BYTES, type Reachable, type StreamNetwork } from "./network.ts";
 import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
 
 const CHUNK_BYTES = 128 * 1024;
 /** An agent receives this many bytes of requests at once, and refuses more. Their senders try again later. */
 const MAX_RECEIVING_BYTES = 2 * MAX_CALL_BYTES;
 
-export class Calls implements CallNetwork {
+export class Calls implements StreamNetwork {
   readonly #host: Host;
   readonly #events: StreamEvents;
   readonly #protocol: string;
@@ -26,10 +27,21 @@ export class Calls implements CallNetwork {
   }
 
   serve(respond: (request: Buffer) => Promise<Uint8Array>): Promise<void> {
-    return this.#host.handle(this.#protocol, (stream, { remotePeer }) => {
-      if (!this.#events.isMember(remotePeer.toString())) return abort(stream, new Error("the peer is no member"));
-      this.#respond(stream, respond).catch((cause: unknown) => abort(stream, cause));
+    return this.#handle(this.#protocol, (stream) => this.#respond(stream, respond));
+  }
+
+  accept(take: (request: Buffer, stream: Duplex) => void): Promise<void> {
+    return this.#handle(`${this.#protocol}/stream`, async (stream) => {
+      const channel = channelOf(stream);
+      const request = await receive(channel, await readLength(channel, CHUNK_BYTES));
+      take(request, duplexOf(channel.unwrap()));
     });
+  }
+
+  async open(to: Reachable, request: Uint8Array): Promise<Duplex> {
+    const channel = channelOf(await openStream(this.#host, this.#events, to, `${this.#protocol}/stream`));
+    await send(channel, request);
+    return duplexOf(channel.unwrap());
   }
 
   async call(to: Reachable, request: Uint8Array): Promise<Buffer> {
@@ -42,6 +54,13 @@ export class Calls implements CallNetwork {
       // The requester ends the stream, because only it knows that everything has arrived.
       abort(stream, new Error("the call has ended"));
     }
+  }
+
+  #handle(protocol: string, take: (stream: Stream) => Promise<void>): Promise<void> {
+    return this.#host.handle(protocol, (stream, { remotePeer }) => {
+      if (!this.#events.isMember(remotePeer.toString())) return abort(stream, new Error("the peer is no member"));
+      take(stream).catch((cause: unknown) => abort(stream, cause));
+    });
   }
 
   async #respond(stream: Stream, respond: (request: Buffer) => Promise<Uint8Array>): Promise<void> {
@@ -64,6 +83,27 @@ function channelOf(stream: Stream): Channel {
   return byteStream(stream, { maxBufferSize: 2 * CHUNK_BYTES });
 }
 
+/** Both sides of such a stream keep little in flight, so it is aborted if more piles up in either direction. */
+function duplexOf(stream: Stream): Duplex {
+  const end = (): void => abort(stream, new Error("the stream has ended"));
+  const duplex = new Duplex({
+    readableHighWaterMark: 4 * CHUNK_BYTES,
+    read() {},
+    write(bytes: Buffer, _encoding, done) {
+      try {
+        stream.send(bytes);
+      } catch {
+        duplex.destroy();
+      }
+      done();
+    },
+  });
+  stream.maxWriteBufferLength = 4 * CHUNK_BYTES;
+  stream.addEventListener("message", ({ data }) => duplex.push(data.subarray()) || end());
+  stream.addEventListener("close", () => duplex.destroy());
+  return duplex.on("finish", end).on("close", end);
+}
+
 async function send(channel: Channel, message: Uint8Array): Promise<void> {
   const length = Buffer.alloc(4);
   length.writeUInt32BE(message.length);
@@ -75,9 +115,9 @@ async function send(channel: Channel, message: Uint8Array): Promise<void> {
   }
 }
 
-async function readLength(channel: Channel): Promise<number> {
+async function readLength(channel: Channel, maxBytes = MAX_CALL_BYTES): Promise<number> {
   const sizeBytes = (await inTime((signal) => channel.read({ bytes: 4, signal }))).getUint32(0);
-  if (sizeBytes > MAX_CALL_BYTES) throw new Error("the message is too large");
+  if (sizeBytes > maxBytes) throw new Error("the message is too large");
   return sizeBytes;
 }
 

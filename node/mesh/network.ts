@@ -1,5 +1,6 @@
 // Defines the network interface that the shell uses, and a no-op implementation for a swarm of one agent.
 
+import type { Duplex } from "node:stream";
 import type { TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, MemberRecord } from "../core/records.ts";
@@ -16,7 +17,7 @@ export interface Network {
   /** The history, the samples and the messages of runs each have a protocol of their own. */
   readonly calls: CallNetwork;
   readonly samples: CallNetwork;
-  readonly messages: CallNetwork;
+  readonly messages: StreamNetwork;
   /** This carries the pushes that a leaver could not deliver. Its sender is no longer a member by then. */
   readonly pushes: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
@@ -41,6 +42,12 @@ export interface CallNetwork {
   serve(respond: (request: Buffer) => Promise<Uint8Array>): Promise<void>;
   /** Dials the member if necessary, and rejects if it does not respond. */
   call(to: Reachable, request: Uint8Array): Promise<Buffer>;
+}
+
+/** Also carries streams that begin with a request and then stay open. Agents of release 0.4 refuse those. */
+export interface StreamNetwork extends CallNetwork {
+  accept(take: (request: Buffer, stream: Duplex) => void): Promise<void>;
+  open(to: Reachable, request: Uint8Array): Promise<Duplex>;
 }
 
 export type ReadOutcome = "complete" | "missing" | "busy";
@@ -134,7 +141,7 @@ export const SOLO: Network = {
   },
   calls: NO_CALLS,
   samples: NO_CALLS,
-  messages: NO_CALLS,
+  messages: { ...NO_CALLS, accept: () => Promise.resolve(), open: () => Promise.reject(new Error("it has no peers")) },
   pushes: NO_CALLS,
   send() {},
   broadcast() {},

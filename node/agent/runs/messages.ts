@@ -1,11 +1,12 @@
 // Keeps a mailbox for each run whose processes exchange messages with a command, and reaches the mailboxes of other
 // agents on that command's behalf. The core knows nothing of them, so no load depends on a message.
 
+import { type Duplex, duplexPair } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
-import { Mailbox, type MailPage, type MailRequest } from "../../engine/base/mailbox.ts";
-import type { CallNetwork } from "../../mesh/network.ts";
+import { type MailPage, type MailRequest, readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
+import { Mailbox } from "../../engine/base/mailbox.ts";
+import type { Reachable, StreamNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
 /** The letters that no command has come for are freed at this interval. */
@@ -14,21 +15,25 @@ const SWEEP_MS = 300_000;
 const DRAIN_MS = 3000;
 
 export class AgentMessages {
-  readonly #network: CallNetwork;
+  readonly #network: StreamNetwork;
   readonly #swarm: KnownSwarm;
   readonly #mailboxes = new Map<string, Mailbox>();
   #sweeper: NodeJS.Timeout | undefined;
 
-  constructor(network: CallNetwork, swarm: KnownSwarm) {
+  constructor(network: StreamNetwork, swarm: KnownSwarm) {
     this.#network = network;
     this.#swarm = swarm;
   }
 
   /** Begins to respond to other agents. */
-  serve(): Promise<void> {
-    return this.#network.serve(async (bytes) => {
+  async serve(): Promise<void> {
+    await this.#network.serve(async (bytes) => {
       const { run, request } = JSON.parse(bytes.toString());
-      return Buffer.from(JSON.stringify(await this.#respond(String(run), readMailRequest(request))));
+      return Buffer.from(JSON.stringify(await this.#own(String(run)).respond(readMailRequest(request))));
+    });
+    await this.#network.accept((bytes, stream) => {
+      const { run, follower } = JSON.parse(bytes.toString());
+      this.#own(String(run)).admit(String(follower)).connect(stream);
     });
   }
 
@@ -42,16 +47,20 @@ export class AgentMessages {
 
   /** Passes a request to the mailbox of one member. Throws RUN_UNKNOWN, RUN_FIXED or UNREACHABLE. */
   async exchange(run: string, member: string, request: MailRequest): Promise<MailPage> {
-    if (member === this.#swarm.self) return this.#respond(run, request);
-    try {
-      const to = this.#swarm.members.get(member);
-      if (to === undefined) throw new Error("it is no member of this swarm");
+    if (member === this.#swarm.self) return this.#own(run).respond(request);
+    return this.#reach(member, async (to) => {
       const response = await this.#network.call(to, Buffer.from(JSON.stringify({ run, request })));
       return readMailPage(JSON.parse(response.toString()));
-    } catch (cause) {
-      const message = `no messages can be exchanged with that agent: ${(cause as Error).message}`;
-      throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);
-    }
+    });
+  }
+
+  /** Opens a stream of pushes to the mailbox of one member. Throws as `exchange` does. */
+  async open(run: string, member: string, follower: string): Promise<Duplex> {
+    if (member !== this.#swarm.self)
+      return this.#reach(member, (to) => this.#network.open(to, Buffer.from(JSON.stringify({ run, follower }))));
+    const [near, far] = duplexPair();
+    this.#own(run).admit(follower).connect(far);
+    return near;
   }
 
   /** Waits until the commands have the last letters. Call it when the processes have ended. */
@@ -61,16 +70,27 @@ export class AgentMessages {
     while (performance.now() < untilMs && this.#mailboxes.values().some(({ isAwaited }) => isAwaited)) await sleep(50);
   }
 
-  #respond(run: string, request: MailRequest): Promise<MailPage> {
+  async #reach<T>(member: string, send: (to: Reachable) => Promise<T>): Promise<T> {
+    try {
+      const to = this.#swarm.members.get(member);
+      if (to === undefined) throw new Error("it is no member of this swarm");
+      return await send(to);
+    } catch (cause) {
+      const message = `no messages can be exchanged with that agent: ${(cause as Error).message}`;
+      throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);
+    }
+  }
+
+  #own(run: string): Mailbox {
     const mailbox = this.mailboxOf(run);
-    if (mailbox !== null) return mailbox.respond(request);
+    if (mailbox !== null) return mailbox;
     throw new LoadswarmError("RUN_UNKNOWN", "this agent knows no such run with messages", "Check the id of the run.");
   }
 
   #sweep(): void {
     for (const [run, mailbox] of this.#mailboxes) {
       if (this.#swarm.runs.get(run) === undefined) this.#mailboxes.delete(run);
-      else if (!mailbox.isFollowed) mailbox.clear();
+      else if (!mailbox.isFollowed) mailbox.confirm(Number.POSITIVE_INFINITY);
     }
   }
 }

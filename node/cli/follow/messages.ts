@@ -1,13 +1,17 @@
 // Exchanges messages with the child processes of a followed run on all agents, in order and each once.
 
 import { randomUUID } from "node:crypto";
+import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { type Letter, type MailPage, type MailRequest, pageOf } from "../../engine/base/mailbox.ts";
+import type { Letter, MailPage, MailRequest } from "../../engine/base/mail-schema.ts";
+import { MailSide } from "../../engine/base/mail-side.ts";
 
 /** An agent that joins is found after at most this time, which delays its first message. */
 const MEMBERS_MS = 2000;
 const RETRY_MS = 200;
+/** The pause between attempts to open a stream doubles up to this time, since some agents and proxies never allow one. */
+const MAX_OPEN_PAUSE_MS = 300_000;
 /** When the run is over, an agent that does not respond is asked for this long. */
 const LAST_READ_MS = 5000;
 /** Messages to an agent that has this many characters waiting are dropped, and the user is told so. */
@@ -16,19 +20,19 @@ const MAX_WAITING_LENGTH = 256 * 2 ** 20;
 export interface MessageSource {
   members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
   exchange(member: string, request: MailRequest): Promise<MailPage>;
+  /** Opens a stream of pushes to the member's mailbox. */
+  open(member: string, follower: string): Promise<Duplex>;
 }
 
-interface Line {
-  readonly id: string;
-  readonly name: string;
-  readonly waiting: Letter[];
-  waitingLength: number;
-  sent: number;
-  read: number;
-  isMember: boolean;
-  isFull: boolean;
-  reading: Promise<void> | null;
-  sending: Promise<void> | null;
+/** The command's side of the messages of one agent. */
+class Line extends MailSide {
+  name = "";
+  isMember = true;
+  isFull = false;
+  isSending = false;
+  reading: Promise<void> | null = null;
+  opensAtMs = 0;
+  openPauseMs = RETRY_MS;
 }
 
 export class RunMessages {
@@ -49,25 +53,23 @@ export class RunMessages {
   send(member: string, letter: Letter): void {
     const line = this.#lines.get(member);
     if (line === undefined || !line.isMember || this.#isClosing()) return;
-    const isFull = line.waitingLength + letter.data.length > MAX_WAITING_LENGTH;
+    const isFull = line.keptLength + letter.data.length > MAX_WAITING_LENGTH;
     if (isFull && !line.isFull)
       this.#note(`warning: messages to ${line.name} are dropped, because too many are waiting`);
     line.isFull = isFull;
-    if (isFull) return;
-    line.waiting.push(letter);
-    line.waitingLength += letter.data.length;
-    line.sending ??= this.#deliver(line);
+    if (!isFull) line.post(letter, true);
   }
 
   /** Resolves when the messages that the agents still hold have been passed on, or with `isOver` false at once. */
   async close(isOver: boolean): Promise<void> {
     this.#untilMs = isOver ? performance.now() + LAST_READ_MS : 0;
+    for (const line of this.#lines.values()) line.connect(null);
     if (!isOver) return;
     // A read that waits ends as soon as another one arrives.
-    const wake = ({ id, read }: Line) => this.#ask(id, { follower: this.#follower, after: read, waits: false });
-    const lines = [...this.#lines.values()].filter(({ isMember }) => isMember);
-    const all = Promise.all(lines.flatMap((line) => [wake(line), line.reading]));
-    await Promise.race([all, sleep(LAST_READ_MS, null, { ref: false })]);
+    const ends = [...this.#lines].flatMap(([id, { isMember, received, reading }]) =>
+      isMember ? [this.#ask(id, { follower: this.#follower, after: received, waits: false }), reading] : [],
+    );
+    await Promise.race([Promise.all(ends), sleep(LAST_READ_MS, null, { ref: false })]);
   }
 
   #isClosing(): boolean {
@@ -78,43 +80,50 @@ export class RunMessages {
     while (!this.#isClosing()) {
       const members = await this.#source.members().catch(unlessExpected);
       const ids = new Set(members?.map(({ id }) => id) ?? []);
-      if (members !== null) for (const line of this.#lines.values()) line.isMember = ids.has(line.id);
+      if (members !== null) for (const [id, line] of this.#lines) line.isMember = ids.has(id);
       for (const { id, name } of members ?? []) {
-        const counts = { waitingLength: 0, sent: 0, read: 0, isMember: true, isFull: false };
-        const fresh = { id, name: name || id, waiting: [], ...counts, reading: null, sending: null };
-        const line = this.#lines.getOrInsert(id, fresh);
-        line.reading ??= this.#read(line);
+        const line = this.#lines.getOrInsertComputed(id, () => new Line());
+        line.name = name || id;
+        line.onLetter = (letter) => this.#onLetter(id, letter);
+        line.onUnsent = () => void this.#deliver(id, line);
+        line.reading ??= this.#read(id, line);
       }
       await sleep(members === null ? RETRY_MS : MEMBERS_MS, null, { ref: false });
     }
   }
 
-  async #read(line: Line): Promise<void> {
+  async #read(id: string, line: Line): Promise<void> {
     do {
       const waits = !this.#isClosing();
-      const page = await this.#ask(line.id, { follower: this.#follower, after: line.read, waits });
+      const page = await this.#ask(id, { follower: this.#follower, after: line.received, waits });
       if (page === null) continue;
-      if (page.first > line.read)
-        this.#note(
-          `warning: ${page.first - line.read} messages of ${line.name} were dropped before they could be read`,
-        );
-      for (const letter of page.letters.slice(Math.max(0, line.read - page.first))) this.#onLetter(line.id, letter);
-      line.read = Math.max(line.read, page.first + page.letters.length);
+      const dropped = page.first - line.received;
+      if (dropped > 0)
+        this.#note(`warning: ${dropped} messages of ${line.name} were dropped before they could be read`);
+      line.take(page);
       if (!waits && page.letters.length === 0) break;
+      if (waits && !line.isConnected && performance.now() >= line.opensAtMs) void this.#open(id, line);
     } while (line.isMember && performance.now() < this.#untilMs);
     line.reading = null;
   }
 
-  async #deliver(line: Line): Promise<void> {
-    // The messages that arrive together travel together.
-    await Promise.resolve();
-    while (line.waiting.length > 0 && line.isMember && !this.#isClosing()) {
-      const letters = pageOf(line.waiting);
-      if ((await this.#ask(line.id, { follower: this.#follower, first: line.sent, letters })) === null) continue;
-      line.sent += letters.length;
-      for (const { data } of line.waiting.splice(0, letters.length)) line.waitingLength -= data.length;
+  async #open(id: string, line: Line): Promise<void> {
+    line.opensAtMs = Number.POSITIVE_INFINITY;
+    line.connect(await this.#source.open(id, this.#follower).catch(unlessExpected));
+    if (this.#isClosing()) line.connect(null);
+    line.openPauseMs = Math.min(MAX_OPEN_PAUSE_MS, 2 * line.openPauseMs);
+    line.opensAtMs = performance.now() + line.openPauseMs;
+  }
+
+  async #deliver(id: string, line: Line): Promise<void> {
+    if (line.isSending) return;
+    line.isSending = true;
+    while (line.hasUnsent && line.isMember && !this.#isClosing()) {
+      const page = line.page();
+      const response = await this.#ask(id, { follower: this.#follower, ...page });
+      if (response !== null) line.confirm(page.first + page.letters.length);
     }
-    line.sending = null;
+    line.isSending = false;
   }
 
   /** Returns null after a pause if the request has failed, so that the caller can repeat it. */

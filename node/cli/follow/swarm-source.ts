@@ -1,5 +1,8 @@
 // Gives access to a run in a swarm through any agent that responds.
 
+import { stringify } from "node:querystring";
+import type { Duplex } from "node:stream";
+import type { Dispatcher } from "undici";
 import {
   type Call,
   call,
@@ -11,6 +14,7 @@ import {
   UnavailableError,
 } from "../../client/client.ts";
 import { commandText } from "../../client/command-text.ts";
+import type { Endpoint } from "../../client/endpoint.ts";
 import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -85,15 +89,13 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       members: async () => (await fetchMembers(askAny)).members,
       async exchange(member, request) {
         const { letters, ...rest } = { letters: null, ...request };
-        const query = new URLSearchParams([
-          ["member", member],
-          ...Object.entries(rest).map(([k, v]) => [k, String(v)]),
-        ]);
         const how = letters === null ? { method: "GET" } : { method: "POST", body: JSON.stringify(letters) };
         const { readMailPage } = await import("../../engine/base/mail-schema.ts");
-        const path = `${runPath(run)}/messages?${query}`;
+        const path = `${runPath(run)}/messages?${stringify({ member, ...rest })}`;
         return readMailPage(await askAny({ ...how, path, timeoutMs: SAMPLES_TIMEOUT_MS }));
       },
+      open: (member, follower) =>
+        client.firstResponse((to) => upgrade(to, `${runPath(run)}/messages?${stringify({ member, follower })}`)),
     },
     async setupData() {
       const limits = { timeoutMs: SAMPLES_TIMEOUT_MS, maxResponseBytes: MAX_UNPACKED_BYTES + '{"data":}'.length };
@@ -104,6 +106,23 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     summary: () => fetchSummary(caller, run),
     stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),
   };
+}
+
+/** A failure is no reason to leave the agent, because it may only be too old, or behind a proxy that forbids streams. */
+async function upgrade({ origin, token, dispatcher }: Endpoint, path: string): Promise<Duplex> {
+  const [undici, { PUSH_PROTOCOL }] = await Promise.all([import("undici"), import("../../engine/base/mail-schema.ts")]);
+  const options = {
+    method: "POST",
+    protocol: PUSH_PROTOCOL,
+    headers: token === null ? {} : { authorization: `Bearer ${token}` },
+    dispatcher: (dispatcher as Dispatcher | undefined) ?? new undici.Agent({ allowH2: false }),
+    signal: AbortSignal.timeout(SAMPLES_TIMEOUT_MS),
+  };
+  try {
+    return (await undici.upgrade(origin + path, options)).socket;
+  } catch (cause) {
+    throw new LoadswarmError("UNREACHABLE", "the agent has opened no stream", "Use requests.", cause);
+  }
 }
 
 /** Returns the most recently published run. @throws LoadswarmError RUN_UNKNOWN if there are no runs */

@@ -58,6 +58,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     messages: (run) => ({
       members: async () => agent.members(),
       exchange: (...which) => agent.messages.exchange(run, ...which),
+      open: (...which) => agent.messages.open(run, ...which),
     }),
     stop: (run) => agent.stop(run),
     untilOver: (run) => agent.untilOver(run),

@@ -1,8 +1,13 @@
-// Validates the requests and pages of mailbox.ts that come from another process.
+// Defines what a command and an agent's mailbox send each other, and validates what comes from another process.
 
 import * as v from "valibot";
 import { LoadswarmError } from "../../common/errors.ts";
-import { type MailPage, type MailRequest, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES } from "./mailbox.ts";
+
+/** One message, and one page of them, may have this many characters. That fits into a call between agents. */
+export const MAX_MESSAGE_LENGTH = 12 * 2 ** 20;
+export const MAX_PAGE_MESSAGES = 2000;
+/** With this value in the header Upgrade, a request to the API becomes a stream of pushes. */
+export const PUSH_PROTOCOL = "loadswarm-messages";
 
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const DATA = v.pipe(
@@ -10,11 +15,19 @@ const DATA = v.pipe(
   v.maxLength(MAX_MESSAGE_LENGTH),
   v.check((text) => !/[^A-Za-z\d+/=]/.test(text), "it is not base64"),
 );
-const LETTERS = v.pipe(v.array(v.object({ process: COUNT, data: DATA })), v.maxLength(MAX_PAGE_MESSAGES));
-const PAGE = { first: COUNT, letters: LETTERS };
+const LETTER = v.object({ process: COUNT, data: DATA });
+const PAGE = v.object({ first: COUNT, letters: v.pipe(v.array(LETTER), v.maxLength(MAX_PAGE_MESSAGES)) });
+const PUSH = v.object({ ...PAGE.entries, after: COUNT });
 const follower = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
-const DELIVERY = v.object({ follower, ...PAGE });
+const DELIVERY = v.object({ follower, ...PAGE.entries });
 const READ = v.object({ follower, after: COUNT, waits: v.boolean() });
+
+/** A message from or to the process with this number on an agent. `data` is base64. */
+export type Letter = v.InferOutput<typeof LETTER>;
+/** The letters are numbered from `first`. If that is more than the `after` of the request, some were dropped. */
+export type MailPage = v.InferOutput<typeof PAGE>;
+/** `follower` is a random id of the command. The first that asks is the only one that an agent serves. */
+export type MailRequest = v.InferOutput<typeof DELIVERY | typeof READ>;
 
 function checked<T>(schema: v.GenericSchema<T>, input: unknown): T {
   const { success, output, issues } = v.safeParse(schema, input, { abortEarly: true });
@@ -23,12 +36,8 @@ function checked<T>(schema: v.GenericSchema<T>, input: unknown): T {
   throw new LoadswarmError("USAGE", message, "Only loadswarm's own commands exchange them.");
 }
 
-/** @throws LoadswarmError USAGE */
-export function readMailRequest(input: unknown): MailRequest {
-  return Object.hasOwn(Object(input), "letters") ? checked(DELIVERY, input) : checked(READ, input);
-}
-
-/** @throws LoadswarmError USAGE */
-export function readMailPage(input: unknown): MailPage {
-  return checked(v.object(PAGE), input);
-}
+/** Each of these three throws a LoadswarmError with the code USAGE. */
+export const readMailRequest = (input: unknown): MailRequest =>
+  Object.hasOwn(Object(input), "letters") ? checked(DELIVERY, input) : checked(READ, input);
+export const readMailPage = (input: unknown): MailPage => checked(PAGE, input);
+export const readMailPush = (input: unknown): v.InferOutput<typeof PUSH> => checked(PUSH, input);

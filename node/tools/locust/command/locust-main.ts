@@ -5,7 +5,7 @@ import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { OwnOption } from "../../../common/locust-form.ts";
 import { printable } from "../../../common/printable.ts";
-import type { Letter } from "../../../engine/base/mailbox.ts";
+import type { Letter } from "../../../engine/base/mail-schema.ts";
 import { MessageProcess, type OnOutput } from "../../../engine/child/process.ts";
 import { errorOfFault, type Fault, type Inspection } from "../loader/inspection.ts";
 import type { MasterKind } from "../plan/types.ts";

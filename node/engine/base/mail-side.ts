@@ -1,0 +1,125 @@
+// One side of the messages between a command and an agent's mailbox. Each direction is numbered, and a letter is kept
+// until the other side confirms it, so a letter that is sent again, by any route, is neither lost nor doubled.
+//
+// Requests can carry every letter. While a stream is open, small letters are pushed on it at once, as lines of JSON.
+
+import type { Duplex } from "node:stream";
+import { type Letter, type MailPage, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES, readMailPush } from "./mail-schema.ts";
+
+/** Each kept message counts as this much longer, so that empty ones are bounded too. */
+const OVERHEAD_LENGTH = 100;
+/** Nothing is pushed while more characters are unconfirmed, since heartbeats between agents would wait behind them. */
+const MAX_PUSHED_LENGTH = 128 * 1024;
+/** Each side pushes at least this often, and closes a stream on which this many intervals have brought nothing. */
+const KEEPALIVE_MS = 2000;
+const MAX_SILENT_INTERVALS = 2;
+
+export class MailSide {
+  onLetter: (letter: Letter) => void = () => {};
+  /** This is called when letters need a request, because they could not be pushed or their stream has closed. */
+  onUnsent: () => void = () => {};
+  received = 0;
+  /** This is the number of the first letter that is kept. */
+  protected first = 0;
+  protected readonly kept: Letter[] = [];
+  keptLength = 0;
+  #pushed = 0;
+  #isFlushing = false;
+  #stream: Duplex | null = null;
+
+  get isConnected(): boolean {
+    return this.#stream !== null;
+  }
+
+  /** The letters below this number are confirmed, or are under way on the stream. */
+  protected get sent(): number {
+    return Math.max(this.first, this.#pushed);
+  }
+
+  get hasUnsent(): boolean {
+    return this.sent < this.first + this.kept.length;
+  }
+
+  /** A letter that is not urgent waits for the next push or request. */
+  post(letter: Letter, isUrgent: boolean): void {
+    this.kept.push(letter);
+    this.keptLength += letter.data.length + OVERHEAD_LENGTH;
+    if (!isUrgent || this.#isFlushing) return;
+    this.#isFlushing = true;
+    // The letters that arrive together travel together.
+    queueMicrotask(() => {
+      this.#isFlushing = false;
+      this.#push();
+      if (this.hasUnsent) this.onUnsent();
+    });
+  }
+
+  /** Returns as many of the kept letters as fit into one request or response. */
+  page(): MailPage {
+    let length = 0;
+    const fits = ({ data }: Letter, i: number): boolean => (length += data.length) <= MAX_MESSAGE_LENGTH || i === 0;
+    return { first: this.first, letters: this.kept.slice(0, MAX_PAGE_MESSAGES).filter(fits) };
+  }
+
+  /** Frees the letters below this number. */
+  confirm(count: number): void {
+    for (const { data } of this.kept.splice(0, Math.max(0, count - this.first))) {
+      this.keptLength -= data.length + OVERHEAD_LENGTH;
+      this.first++;
+    }
+  }
+
+  take({ first, letters }: MailPage): void {
+    for (const letter of letters.slice(Math.max(0, this.received - first))) this.onLetter(letter);
+    this.received = Math.max(this.received, first + letters.length);
+  }
+
+  /** Replaces the stream, or with null closes it. */
+  connect(stream: Duplex | null): void {
+    this.#stream?.destroy();
+    this.#stream = stream;
+    this.#pushed = 0;
+    if (stream !== null) this.#listen(stream);
+    if (this.hasUnsent) this.onUnsent();
+  }
+
+  #listen(stream: Duplex): void {
+    let silentIntervals = 0;
+    let rest = "";
+    const close = (): void => {
+      clearInterval(timer);
+      if (this.#stream === stream) this.connect(null);
+    };
+    const keepAlive = (): void => (silentIntervals++ < MAX_SILENT_INTERVALS ? this.#push() : close());
+    const timer = setInterval(keepAlive, KEEPALIVE_MS).unref();
+    stream.on("error", close).on("end", close).on("close", close);
+    stream.on("data", (chunk: Buffer) => {
+      silentIntervals = 0;
+      const lines = (rest + chunk.toString("latin1")).split("\n");
+      rest = lines.pop()!;
+      if (!lines.every((line) => this.#takePush(line)) || rest.length > 2 * MAX_PUSHED_LENGTH) close();
+    });
+  }
+
+  /** Returns false for a line that is not valid or follows a gap, which only a request can account for. */
+  #takePush(line: string): boolean {
+    let push;
+    try {
+      push = readMailPush(JSON.parse(line));
+    } catch {
+      return false;
+    }
+    if (push.first > this.received) return false;
+    this.confirm(push.after);
+    this.take(push);
+    return true;
+  }
+
+  #push(): void {
+    if (this.#stream === null) return;
+    const first = this.sent;
+    const letters = this.keptLength > MAX_PUSHED_LENGTH ? [] : this.kept.slice(first - this.first);
+    this.#pushed = first + letters.length;
+    this.#stream.write(`${JSON.stringify({ first, letters, after: this.received })}\n`);
+  }
+}
