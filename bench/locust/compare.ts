@@ -1,12 +1,14 @@
-// Compares `loadswarm locust` with plain Locust in the same Python: CPU time, the time to the first request, and memory.
+// Compares `loadswarm locust` with plain Locust in the same Python: CPU time, the time to the first request, memory,
+// and the round trip of a custom message.
 
+import { spawn } from "node:child_process";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { installedCommand } from "../installed.ts";
 import { measure } from "../peers/measure.ts";
-import { Target } from "../peers/target.ts";
+import { freePort, Target } from "../peers/target.ts";
 
 const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
 const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [...installedCommand(), "locust"] };
@@ -91,14 +93,65 @@ async function compareMemory(target: Target, seconds: number): Promise<void> {
   );
 }
 
+/** Starts three agents with one worker each, and resolves to the API of the first. */
+async function startSwarm(stack: DisposableStack): Promise<string> {
+  const [program, ...start] = installedCommand();
+  const first = { listen: `127.0.0.1:${await freePort()}`, api: `127.0.0.1:${await freePort()}` };
+  const other = `--listen 127.0.0.1:0 --api 127.0.0.1:0 --join ${first.listen}`;
+  for (const own of [`--listen ${first.listen} --api ${first.api}`, other, other]) {
+    const args = [...`agent ${own} --workers 1 --history-runs 0 --allow-scripts --python`.split(" "), PYTHON];
+    stack.use(spawn(program, [...start, ...args], { stdio: "ignore" }));
+  }
+  for (let attempt = 0; attempt < 300; attempt++) {
+    const response = await fetch(`http://${first.api}/api/v1/members`).catch(() => null);
+    if (response?.ok && ((await response.json()) as { members: [] }).members.length >= 3) return `http://${first.api}`;
+    await sleep(100);
+  }
+  throw new Error("the agents did not form a swarm");
+}
+
+async function compareMessages(target: Target, users: string, rounds: number, seconds: number): Promise<void> {
+  using stack = new DisposableStack();
+  const commands = [
+    { name: "Locust, --processes 3", argv: [...TOOLS.Locust, "--processes", "3"] },
+    { name: "loadswarm, --processes 3", argv: [...TOOLS.loadswarm, "--processes", "3"] },
+    { name: "loadswarm, three agents", argv: [...TOOLS.loadswarm, "--to", await startSwarm(stack)] },
+  ].map((command) => ({ ...command, mediansMs: [] as number[] }));
+  const args = `-f messages.py --headless --only-summary -u ${users} -r ${users} -t ${WARMUP_SECONDS + seconds}s`;
+  for (let round = 0; round < rounds; round++) {
+    for (const { name, argv, mediansMs } of commands) {
+      let output = "";
+      const line = [...argv, ...args.split(" "), "-H", target.urls.plain];
+      const command = { argv: line, cwd: import.meta.dirname, env: { LOADSWARM_PYTHON: PYTHON } };
+      await measure(command, 300_000, { onText: (text) => (output += text) });
+      const [count, medianMs, meanMs] = /round trips: (.*)/.exec(output)?.[1]!.split(" ").map(Number) ?? [];
+      if (medianMs === undefined) throw new Error(`${name} measured no message: ${output}`);
+      console.log(`${name}: ${count} round trips, median ${medianMs.toFixed(2)} ms, mean ${meanMs!.toFixed(2)} ms`);
+      mediansMs.push(medianMs);
+    }
+  }
+  for (const { name, mediansMs } of commands.slice(1)) {
+    const ratios = mediansMs.map((ms, round) => ms / commands[0]!.mediansMs[round]!);
+    const each = ratios.map((one) => one.toFixed(2)).join(", ");
+    console.log(`${name}: a message takes ${median(ratios).toFixed(2)} x as long as in Locust (${each})`);
+  }
+}
+
 export async function run(): Promise<void> {
   const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
-  const options = { only: text("Http,Fast,memory"), rounds: text("3"), seconds: text("10") };
+  const options = {
+    only: text("Http,Fast,memory,messages"),
+    rounds: text("3"),
+    seconds: text("10"),
+    users: text("60"),
+  };
   const { values } = parseArgs({ allowPositionals: true, options });
   const target = await Target.start(null);
   try {
     for (const name of values.only.split(",")) {
       if (name === "memory") await compareMemory(target, Number(values.seconds));
+      else if (name === "messages")
+        await compareMessages(target, values.users, Number(values.rounds), Number(values.seconds));
       else await compareCpu(target, name, Number(values.rounds), Number(values.seconds));
     }
   } finally {
