@@ -1,6 +1,6 @@
 // Masks credentials in text that a target sent: those that look like one, and those of the request that it echoes.
 
-import { isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
+import { isCredential, isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../base/driver.ts";
 import { startOf } from "../base/request-body.ts";
 import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
@@ -19,15 +19,17 @@ const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
 /** Matches a string, also inside another string, a number or a list of these. The end may have been cut off. */
 const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
 const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
-const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>[^<]+/g;
+const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;
 
 export function maskCredentials(text: string, request: PreparedRequest | null): string {
   const secrets = request === null ? [] : secretsOf(request);
   return maskText(maskMembers(maskEchoes(text, secrets)))
     .replace(JWT, MASK)
     .replace(AFTER_SCHEME, `$1$2${MASK}`)
-    .replace(HEADER_LINE, (line, name, colon) => (isCredentialName(name) ? name + colon + MASK : line))
-    .replace(XML_ELEMENT, (all, tag, name, rest) => (isCredentialName(name) ? `<${tag}${rest}>${MASK}` : all));
+    .replace(HEADER_LINE, (line, name, colon, value) => (isCredential(name, value) ? name + colon + MASK : line))
+    .replace(XML_ELEMENT, (all, tag, name, rest, value) =>
+      isCredential(name, value) ? `<${tag}${rest}>${MASK}` : all,
+    );
 }
 
 /** Yields the start and the text of each value whose member is named like a credential. */
@@ -37,7 +39,7 @@ function* credentialMembers(text: string): Generator<readonly [at: number, value
     if (match.index < end || !isCredentialName(match[2]!)) continue;
     const at = (VALUE.lastIndex = match.index + match[0].length);
     const value = VALUE.exec(text)?.[0];
-    if (value === undefined) continue;
+    if (value === undefined || !isCredential(match[2]!, value)) continue;
     end = at + value.length;
     // A list of sentences is a validation error about the field, and not its value.
     if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];

@@ -11,17 +11,34 @@ const ANY_WORD = /^(?:secret|password|passwd)$/;
 /** These keys and tokens select data and grant no access. */
 const HARMLESS = /(?:sort|partition|primary|foreign|row|cache|idempotency|public)key$|(?:page|next|continuation)token$/;
 
-/** Returns true if a parameter, header or JSON member with this name usually holds a credential. */
-export function isCredentialName(name: string): boolean {
-  const words = name
+function wordsOf(name: string): string[] {
+  return name
     .replace(/%([0-7][0-9a-f])/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
     .replace(/([a-z])([A-Z])/g, "$1 $2")
     .toLowerCase()
     .split(/[^a-z]+/)
     .filter((word) => word !== "");
+}
+
+/** Returns true if a parameter, header or JSON member with this name usually holds a credential. */
+export function isCredentialName(name: string): boolean {
+  const words = wordsOf(name);
   const joined = words.join("");
   if (HARMLESS.test(joined)) return false;
   return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
+}
+
+/** With one of these words, a name such as `UNABLE_TO_VERIFY_LEAF_SIGNATURE` or `ExpiredToken` is the code of an error. */
+const FAILURE_WORD =
+  /^(?:err|error|unable|cannot|no|not|bad|wrong|invalid|illegal|incorrect|malformed|missing|unknown|unsupported|expired|revoked|duplicate|failed)$/;
+/** Matches a word that may be a token, because it is long, or has a digit and is longer than a status or a version. */
+const LIKE_A_TOKEN = /\w{21}|(?=\w{0,20}\d)\w{6}/;
+
+/** Returns true if the value is a credential. The sentence that follows the code of an error is none. */
+export function isCredential(name: string, value: string): boolean {
+  if (!isCredentialName(name)) return false;
+  const isSentence = /[a-z] [a-z]/i.test(value) && !LIKE_A_TOKEN.test(value);
+  return !isSentence || !wordsOf(name).some((word) => FAILURE_WORD.test(word));
 }
 
 /** Matches a value that gives nothing away: it is empty, a flag, or made of variables. */
@@ -29,7 +46,7 @@ const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w[\w.-]*\s*\}\})*)$/;
 
 /** Returns the mask in place of the value of a credential, and any other value with the credentials in it masked. */
 export function maskValue(name: string, value: string): string {
-  return isCredentialName(name) && !NO_SECRET.test(value) ? MASK : maskText(value);
+  return isCredential(name, value) && !NO_SECRET.test(value) ? MASK : maskText(value);
 }
 
 const PARAMETER = /(^|[?&;#\s"])([\w.%[\]-]{1,100})=/g;
@@ -44,7 +61,7 @@ export function maskUrl(url: string): string {
 /** Masks the credentials in URLs, `name=value` pairs and JSON members that are part of a longer text. */
 export function maskText(text: string): string {
   return maskParameters(text, /(?:\{\{\s*\w[\w.-]*\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
-    isCredentialName(name) ? start + MASK : whole,
+    isCredential(name, whole.slice(start.length)) ? start + MASK : whole,
   );
 }
 
