@@ -9,6 +9,8 @@ export interface ProgramSettings {
   readonly path: string;
   /** If true, the agent belongs to a command of the user, whose variables and working directory the test keeps. */
   readonly isLocal: boolean;
+  /** The agent's operator lets a locustfile have these variables of the agent, even if they hold secrets. */
+  readonly sharedVariables?: readonly string[];
 }
 
 /** The programs that an agent was given, by the values of `Traits.program`. */

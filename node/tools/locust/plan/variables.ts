@@ -1,5 +1,7 @@
 // Decides which variables a locustfile gets on an agent: those of --env, else the agent's own, else the user's.
 
+import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
+
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
@@ -17,12 +19,27 @@ export const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(RE
 /** These set up one machine's Python or loadswarm itself, whose variables can hold the token of an agent's API. */
 const OF_THE_PROCESS = /^(LOADSWARM_.*|PYTHON.*|(DY)?LD_.*|LC_.*|PATH|HOME|LANG|PWD|TMPDIR|VIRTUAL_ENV)$/;
 
+/** The agent signs in to remote write and OTLP with variables of these families, whatever their names end in. */
+const OF_THE_OUTPUTS = /^(AWS|AZURE|GOOGLE|OTEL|K6)_/;
+
 export function mayTravel(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name) && !OF_THE_PROCESS.test(name) && !NETWORK_VARIABLE.test(name);
 }
 
-/** Returns the variables of a plan, with the values of `own` where the plan allows them. */
-export function withOwn({ [REPLACEABLE]: listed = "", ...planned }: Variables, own: Variables): Variables {
-  const names = listed.split(" ").filter((name) => mayTravel(name) && Object.hasOwn(own, name));
-  return { ...planned, ...Object.fromEntries(names.map((name) => [name, own[name]])) };
+/**
+ * Returns the variables of a plan, with the values of `own` where the plan allows them. Any publisher can name any
+ * variable, so one that may hold a secret is withheld unless it is among those that the agent's operator has `shared`.
+ */
+export function withOwn(
+  { [REPLACEABLE]: listed = "", ...planned }: Variables,
+  own: Variables,
+  shared: readonly string[],
+): { variables: Variables; withheld: string[] } {
+  const valuesOf = (names: readonly string[]): Variables =>
+    Object.fromEntries(Object.entries(own).filter(([name]) => names.includes(name)));
+  const isSecret = (name: string): boolean => OF_THE_OUTPUTS.test(name) || maskValue(name, own[name]!).includes(MASK);
+  const wanted = listed.split(" ").filter((name) => mayTravel(name) && Object.hasOwn(own, name));
+  const withheld = wanted.filter((name) => isSecret(name) && !shared.includes(name));
+  const replaced = wanted.filter((name) => !withheld.includes(name));
+  return { variables: { ...valuesOf(shared), ...planned, ...valuesOf(replaced) }, withheld };
 }

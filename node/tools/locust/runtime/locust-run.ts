@@ -33,12 +33,14 @@ export class LocustRun implements ChildTest {
   readonly command: Command;
   readonly metered: readonly Scenario[];
   readonly onOutput: OnOutput | undefined;
-  readonly shown: Workspace["shown"];
-  readonly remove: Workspace["remove"];
+  readonly shown = (text: string): string => this.#workspace.shown(text);
+  readonly remove = (): void => this.#workspace.remove();
   readonly #run: string;
   readonly #plan: Plan;
   readonly #options: LocustRunOptions;
-  readonly #settings: Workspace["settings"];
+  readonly #workspace: Workspace;
+  /** This is empty unless the plan divides its load by zones. */
+  readonly #zone: string;
   readonly #schedule: UserSchedule;
   /** What each process has learnt from its master, for the one that replaces it. */
   readonly #kept = new Map<number, unknown>();
@@ -46,13 +48,12 @@ export class LocustRun implements ChildTest {
 
   constructor(run: string, plan: Plan, inputs: RunInputs, options: LocustRunOptions) {
     const { python, workers } = options;
-    const { cwd, env, settings, shown, remove } = createWorkspace(plan, inputs.files, python);
+    this.#workspace = createWorkspace(plan, inputs.files, python);
+    const { cwd, env, settings } = this.#workspace;
     this.#run = run;
     this.#plan = plan;
     this.#options = options;
-    this.#settings = settings;
-    this.shown = shown;
-    this.remove = remove;
+    this.#zone = (plan.zones && inputs.zone) ?? "";
     this.#schedule = new UserSchedule(plan);
     this.metered = [this.#schedule.metered];
     this.command = pythonCommand({
@@ -70,8 +71,10 @@ export class LocustRun implements ChildTest {
 
   setup(index: number): object {
     return {
-      settings: this.#settings,
+      settings: this.#workspace.settings,
+      withheld: index === 0 ? this.#workspace.withheld : [],
       index,
+      zone: this.#zone,
       guard: networksOf(this.#options.guard),
       kept: this.#kept.get(index) ?? null,
     };

@@ -14,6 +14,8 @@ import { NETWORK_VARIABLE, withOwn } from "../plan/variables.ts";
 export interface Workspace {
   readonly cwd: string;
   readonly env: Variables;
+  /** The file reads these variables, and does not get the agent's values of them. */
+  readonly withheld: readonly string[];
   /** Its paths are absolute. */
   readonly settings: LocustSettings;
   /** Removes the folder of the copies from a text, so that all agents report an exception alike. */
@@ -29,11 +31,14 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
   // Python would look below the new home for the packages of `pip install --user`.
   const fresh = { PATH: path, HOME: root, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
   const network = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLE.test(name));
-  const base = python.isLocal ? process.env : { ...Object.fromEntries(network), ...fresh };
+  const base = python.isLocal ? {} : { ...Object.fromEntries(network), ...fresh };
+  const shared = python.isLocal ? Object.keys(process.env) : (python.sharedVariables ?? []);
+  const { variables, withheld } = withOwn(locust.env, process.env, shared);
   const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
   return {
     cwd: join(root, locust.cwd),
-    env: { ...base, ...withOwn(locust.env, process.env) },
+    env: { ...base, ...variables },
+    withheld,
     settings: { ...locust, files: absolute(locust.files), pythonPath: absolute(locust.pythonPath) },
     shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),
     remove,
