@@ -20,7 +20,7 @@ from locust import runners
 from locust.rpc import Message
 
 from . import pipe, protocol
-from .deals import CIRCLE, WHOLE
+from .deals import CIRCLE, WHOLE, runs_of, unfolded
 from .shape import change_of
 from .swarm_runner import Swarm
 from .users import note_unhandled
@@ -31,6 +31,8 @@ MAX_SKEW_SECONDS = 3
 MAX_RESULTS_WAIT_SECONDS = 4
 #: A worker that has been silent for this long is missing. Locust's three seconds are too few for relayed messages.
 MISSING_SECONDS = 10
+#: The users of the workers that quit within this time are dealt together, since every worker must hear of each deal.
+DEAL_SECONDS = 0.1
 
 _SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
 logger = logging.getLogger("locust.runners")
@@ -50,9 +52,12 @@ def _wait_until(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 class _Worker:
-    def __init__(self, place: tuple[str, int]) -> None:
+    def __init__(self, place: tuple[str, int], zone: str | None) -> None:
         #: The agent and the number of the process on it. A process that replaces another has the same place.
         self.place = place
+        #: This is None for a worker of release 0.4.
+        self.zone = zone
+        self.known_deals = 0
         self.heard_at = time.monotonic()
         self.stripe: dict[str, int] | None = None
         self.is_ending = self.is_stopped = False
@@ -61,6 +66,7 @@ class _Worker:
 class Master(Swarm):
     def __init__(self, environment: Any, job: dict[str, Any], own_options: list[str]) -> None:
         self._kind = job["kind"]
+        self._expected = job["workers"]
         self._sent_options = [*own_options, "expect_workers", "tags", "exclude_tags"]
         self._inbox = Queue()
         self._is_initialised = Event()
@@ -83,12 +89,15 @@ class Master(Swarm):
     def _forget_run(self) -> None:
         self._workers: dict[str, _Worker] = {}
         self._indexes: dict[tuple[str, int], int] = {}
+        self._ids: dict[tuple[str, int], str] = {}
+        self._unnumbered: dict[tuple[str, int], str] = {}
         self._deals: list[Any] = []
+        self._handed_over: list[dict[str, int]] = []
         self._target: dict[str, Any] | None = None
         self._starting = self._stopping = self._spawned = self._finishing = None
         self._has_started = self._is_ending = False
         self._reported_requests = 0
-        self._last_stop_at = 0.0
+        self._last_hello_at = self._last_stop_at = 0.0
 
     def begin_run(self) -> None:
         """The console starts one run after another, each with new workers."""
@@ -113,7 +122,7 @@ class Master(Swarm):
                 continue
             message = protocol.unpacked(letter["data"])
             if message.type == protocol.HELLO:
-                self._welcome(message.node_id, (letter["member"], letter["process"]))
+                self._add(message.node_id, _Worker((letter["member"], letter["process"]), message.data))
             elif message.node_id in self._workers and not self._handle(self._workers[message.node_id], message):
                 return message.node_id, message
 
@@ -125,18 +134,31 @@ class Master(Swarm):
     def _tell(self, client_id: str, kind: str, data: Any) -> None:
         self.send_to_client(Message(kind, data, client_id))
 
-    def _tell_all(self, kind: str, data: Any) -> None:
-        for client_id in list(self.runner.clients):
-            self._tell(client_id, kind, data)
-
-    def _welcome(self, client_id: str, place: tuple[str, int]) -> None:
-        for replaced in [each for each, worker in self._workers.items() if worker.place == place]:
+    def _add(self, client_id: str, worker: _Worker) -> None:
+        if (replaced := self._ids.get(worker.place)) is not None:
             del self._workers[replaced]
             self.runner.clients.pop(replaced, None)
-        self._workers[client_id] = _Worker(place)
+        self._ids[worker.place] = client_id
+        self._workers[client_id] = worker
+        self._last_hello_at = time.monotonic()
+        if worker.place in self._indexes or self._kind != "data":
+            return self._welcome(worker.place)
+        if not self._unnumbered:
+            self._spawn(self._number_workers)
+        self._unnumbered[worker.place] = worker.zone or ""
+
+    def _number_workers(self) -> None:
+        """Stripes lie in the order of zones, agents and processes. Indexes in that order keep the deals short."""
+        while len(self._ids) < self._expected and time.monotonic() < self._last_hello_at + MAX_SKEW_SECONDS:
+            gevent.sleep(0.01)
+        for place in sorted(self._unnumbered, key=lambda each: (self._unnumbered[each], each)):
+            self._welcome(place)
+        self._unnumbered.clear()
+
+    def _welcome(self, place: tuple[str, int]) -> None:
         index = self._indexes.setdefault(place, len(self._indexes))
-        getattr(self.runner, "worker_indexes", {})[client_id] = index
-        self._tell(client_id, protocol.WELCOME, {"index": index})
+        getattr(self.runner, "worker_indexes", {})[self._ids[place]] = index
+        self._tell(self._ids[place], protocol.WELCOME, {"index": index})
 
     def _handle(self, worker: _Worker, message: Any) -> bool:
         """Returns False for a message that is Locust's to handle."""
@@ -154,8 +176,7 @@ class Master(Swarm):
         elif kind == protocol.SPAWNED:
             self._complete_spawning(message.node_id, data)
         elif kind == protocol.HAND_OVER:
-            source, worker.stripe = worker.stripe, None
-            self._deal(source)
+            self._hand_over(worker)
         elif kind == protocol.ENDING:
             worker.is_ending = True
         elif kind == protocol.STOPPED:
@@ -181,12 +202,34 @@ class Master(Swarm):
         workers = sorted(self._living(), key=lambda worker: self._indexes[worker.place])
         return [worker.stripe for worker in workers if worker.stripe and worker.stripe["width"] > 0]
 
-    def _deal(self, source: dict[str, int] | None) -> None:
-        if source and (stripes := self._stripes()):
-            self._deals.append([source, stripes])
-            # Each worker gets the first deal when it starts.
-            if source is not WHOLE:
-                self._tell_all(protocol.DEALS, self._deals)
+    def _deal(self, sources: list[dict[str, int]]) -> None:
+        if stripes := self._stripes():
+            self._deals.append([sources, runs_of(stripes)])
+
+    def _hand_over(self, worker: _Worker) -> None:
+        if worker.stripe is None:
+            return
+        if not self._handed_over:
+            self._spawn(self._deal_handed_over)
+        self._handed_over.append(worker.stripe)
+        worker.stripe = None
+
+    def _deal_handed_over(self) -> None:
+        gevent.sleep(DEAL_SECONDS)
+        self._deal(self._handed_over)
+        self._handed_over = []
+        for client_id in self.runner.clients:
+            if self._workers[client_id].stripe is not None:
+                self._send_deals(client_id)
+
+    def _send_deals(self, client_id: str) -> None:
+        if (worker := self._workers.get(client_id)) is None:
+            return
+        if worker.zone is None:
+            self._tell(client_id, protocol.DEALS, unfolded(self._deals))
+        else:
+            self._tell(client_id, protocol.MORE_DEALS, [worker.known_deals, self._deals[worker.known_deals :]])
+        worker.known_deals = len(self._deals)
 
     def _release_worker(self, client_id: str) -> None:
         self._is_initialised.wait()
@@ -197,7 +240,7 @@ class Master(Swarm):
         self._is_initialised.wait()
         _wait_until(lambda: sum(stripe["width"] for stripe in self._stripes()) >= CIRCLE, MAX_SKEW_SECONDS)
         if self._kind == "data":
-            self._deal(WHOLE)
+            self._deal([WHOLE])
         if runner.state != runners.STATE_INIT:
             return
         # Files count the workers by their order in `clients`, which in Locust is that of their indexes.
@@ -231,7 +274,7 @@ class Master(Swarm):
             # The worker has made any other value, such as a path, from the same text.
             if value is None or isinstance(value, (bool, int, float, str)) or name in ("tags", "exclude_tags"):
                 options[name] = list(value) if isinstance(value, (set, tuple)) else value
-        self._tell(client_id, protocol.DEALS, self._deals)
+        self._send_deals(client_id)
         if self._target is not None:
             self._tell(client_id, protocol.TARGET, self._target)
         self._tell(client_id, protocol.START, {"host": environment.host, "options": options})
@@ -254,7 +297,8 @@ class Master(Swarm):
         if self._has_started and user_count != self.runner.target_user_count:
             self.runner.target_user_count = user_count
             self._target = change_of((user_count, options.get("hatch_rate", spawn_rate), options.get("user_classes")))
-            self._tell_all(protocol.TARGET, self._target)
+            for client_id in self.runner.clients:
+                self._tell(client_id, protocol.TARGET, self._target)
 
     def stop(self) -> None:
         if self.runner.state != runners.STATE_STOPPED:

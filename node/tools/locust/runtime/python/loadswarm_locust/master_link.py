@@ -14,6 +14,7 @@ from locust import runners
 from locust.rpc import Message
 
 from . import pipe, protocol
+from .deals import unfolded
 from .loading import LoadError
 
 #: After its users have stopped, a worker waits this long for the master's `test_stop`, which may send it messages.
@@ -27,7 +28,7 @@ _ROUTINE = {"heartbeat", "stats"}
 
 
 class MasterLink:
-    def __init__(self, kind: str, kept: dict[str, Any] | None) -> None:
+    def __init__(self, kind: str, zone: str, kept: dict[str, Any] | None) -> None:
         """`kept` is what the process that this one replaces had learnt from the master."""
         self.kind = kind
         self.index: int | None = kept["index"] if kept else None
@@ -35,6 +36,7 @@ class MasterLink:
         self.is_alone = False
         self.on_deals: Callable[[], None] = lambda: None
         self.on_target: Callable[[dict[str, Any]], None] = lambda _change: None
+        self._zone = zone
         self._id = ""
         self._inbox = Queue()
         self._replies: dict[str, Any] = {}
@@ -94,7 +96,7 @@ class MasterLink:
 
     def _connect(self, _host: str, _port: int, client_id: str) -> MasterLink:
         self._id = client_id
-        welcome = self.ask(protocol.HELLO, None, protocol.WELCOME)
+        welcome = self.ask(protocol.HELLO, self._zone, protocol.WELCOME)
         if welcome is not None:
             self.index = welcome["index"]
         elif self.index is None and self.kind == "data":
@@ -104,6 +106,11 @@ class MasterLink:
             self.index = random.SystemRandom().randrange(*OWN_INDEXES)
         self._keep()
         return self
+
+    def _set_deals(self, deals: list[Any]) -> None:
+        self.deals = deals
+        self._keep()
+        self.on_deals()
 
     def _keep(self) -> None:
         pipe.send({"kind": "keep", "kept": {"index": self.index, "deals": self.deals}})
@@ -123,9 +130,10 @@ class MasterLink:
         while True:
             message = self._inbox.get()
             if message.type == protocol.DEALS:
-                self.deals = message.data
-                self._keep()
-                self.on_deals()
+                self._set_deals(message.data)
+            elif message.type == protocol.MORE_DEALS:
+                known, more = message.data
+                self._set_deals((self.deals if known else []) + unfolded(more))
             elif message.type == protocol.TARGET:
                 self.on_target(message.data)
             elif message.type in (protocol.INITIALISED, protocol.START, protocol.FINISH):

@@ -1,9 +1,9 @@
 """What the master and its workers send each other: Locust's own messages, and those below, which pace a run.
 
-A worker says HELLO and gets WELCOME with its index. It says LOADED after its own `init`, and gets INITIALISED after
-the master's. When the run begins it says BEGIN with its stripe, and gets START once the master has fired `test_start`.
-At the end it says ENDING, stops its users, says STOPPED, and gets FINISH once the master has fired `test_stop`. No
-message starts or stops a user after START, so the load outlives the master.
+A worker says HELLO with its zone, and gets WELCOME with its index. It says LOADED after its own `init`, and gets
+INITIALISED after the master's. When the run begins it says BEGIN with its stripe, and gets START once the master has
+fired `test_start`. At the end it says ENDING, stops its users, says STOPPED, and gets FINISH once the master has fired
+`test_stop`. No message starts or stops a user after START, so the load outlives the master.
 """
 
 from __future__ import annotations
@@ -19,10 +19,11 @@ BEGIN, START = "loadswarm:begin", "loadswarm:start"
 ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:finish"
 #: A worker says that a ramp is over, that its stripe has changed, or that others must run its users.
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
-#: The master says that the file has called `runner.start`, or how the users are now dealt.
-TARGET, DEALS = "loadswarm:target", "loadswarm:deals"
+#: The master says that the file has called `runner.start`, or adds deals. A worker of release 0.4, whose HELLO has no
+#: data, gets DEALS instead, with all of them unfolded.
+TARGET, MORE_DEALS, DEALS = "loadswarm:target", "loadswarm:more_deals", "loadswarm:deals"
 
-#: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mailbox.ts.
+#: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.
 MAX_MESSAGE_BYTES = 8 * 2**20
 
 

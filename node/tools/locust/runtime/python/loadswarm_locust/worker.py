@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from contextlib import suppress
 
 from . import pipe, variables
@@ -37,9 +38,11 @@ def main() -> None:
         variables.watch(results.note_unset, only_missing=True)
         Guard(setup["guard"], lambda host: results.refused.add(host)).install()
         settings = setup["settings"]
-        link = MasterLink(settings["master"], setup["kept"]) if settings.get("master") else None
+        link = MasterLink(settings["master"], setup["zone"], setup["kept"]) if settings.get("master") else None
         loaded = load(settings, create_runner=link.create_runner) if link else load(settings)
         capture_log(loaded.environment.parsed_options, results)
+        for name in setup["withheld"]:
+            logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
         start_opentelemetry(loaded.environment.parsed_options)
         runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
         fire_init(loaded)
