@@ -3,7 +3,8 @@
 
 import { createRequire } from "node:module";
 import type { HttpStep, Protocol } from "../plan/types.ts";
-import type { Row, Stub } from "./row.ts";
+import { type Row, type Stub, messageRow } from "./row.ts";
+import type { Transports } from "./socket/channel.ts";
 
 export type { CompileContext, CompiledSettings, DriverHost, Drivers, ProtocolSettings, Stub } from "./row.ts";
 
@@ -28,11 +29,20 @@ export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   mqtt: () => (require("./mqtt/row.ts") as typeof import("./mqtt/row.ts")).ROW,
   ws: () => (require("./ws/row.ts") as typeof import("./ws/row.ts")).ROW,
   sse: () => (require("./sse/row.ts") as typeof import("./sse/row.ts")).ROW,
-  nats: () => (require("./nats/row.ts") as typeof import("./nats/row.ts")).ROW,
-  amqp: () => (require("./amqp/row.ts") as typeof import("./amqp/row.ts")).ROW,
-  kafka: () => (require("./kafka/row.ts") as typeof import("./kafka/row.ts")).ROW,
-  redis: () => (require("./redis/row.ts") as typeof import("./redis/row.ts")).ROW,
+  nats: broker(() => (require("./nats/transport.ts") as typeof import("./nats/transport.ts")).NATS_TRANSPORTS),
+  amqp: broker(() => (require("./amqp/transport.ts") as typeof import("./amqp/transport.ts")).AMQP_TRANSPORTS),
+  kafka: broker(() => (require("./kafka/transport.ts") as typeof import("./kafka/transport.ts")).KAFKA_TRANSPORTS),
+  redis: broker(() => (require("./redis/transport.ts") as typeof import("./redis/transport.ts")).REDIS_TRANSPORTS),
 };
+
+/** Most brokers need no row of their own, because only their transports differ. */
+function broker(transports: () => Transports) {
+  const row = messageRow(({ guard, counts }) => {
+    const { MessageDriver } = require("./socket/driver.ts") as typeof import("./socket/driver.ts");
+    return new MessageDriver(guard, counts, transports());
+  });
+  return () => row;
+}
 
 export function rowOf<P extends Protocol>(protocol: P): Row<P> {
   return ROWS[protocol]();
