@@ -513,8 +513,7 @@ export class Agent {
 
   /** Resolves when this agent's part of a newly published run has ended, and its teardown too. */
   untilOver(run: string): Promise<void> {
-    if (!this.#waiting.has(run)) this.#waiting.set(run, Promise.withResolvers());
-    return this.#waiting.get(run)!.promise;
+    return this.#waiting.getOrInsert(run, Promise.withResolvers()).promise;
   }
 
   /** Returns the members of the agreed view, each with its current share of the load. */

@@ -166,11 +166,8 @@ export class Links {
   }
 
   #closeWithin(peer: string, timeoutMs: number): Promise<void> {
-    const inProgress = this.#closing.get(peer);
-    if (inProgress !== undefined) return inProgress;
-    const closing = this.#close(peer, timeoutMs).finally(() => this.#closing.delete(peer));
-    this.#closing.set(peer, closing);
-    return closing;
+    const close = () => this.#close(peer, timeoutMs).finally(() => this.#closing.delete(peer));
+    return this.#closing.getOrInsertComputed(peer, close);
   }
 
   /** Resolves when no connection to the peer is being closed. Until then, a dial would reuse the closing connection. */

@@ -148,8 +148,7 @@ export class SwarmFiles implements BlobSource {
   /** All who want the same file share one download, so that it takes memory once. */
   async #withDownload<T>(file: BlobRef, use: (download: Download) => Promise<T>): Promise<T> {
     const key = `${file.sha256} ${file.sizeBytes}`;
-    const download = this.#downloads.get(key) ?? new Download(file, this.#store, this.#network);
-    this.#downloads.set(key, download);
+    const download = this.#downloads.getOrInsertComputed(key, () => new Download(file, this.#store, this.#network));
     download.users++;
     try {
       return await use(download);

@@ -45,16 +45,10 @@ type Command =
   | Omit<Extract<In, { kind: "scale" }>, "token">
   | Omit<Extract<In, { kind: "summarise" }>, "token">;
 
-/** These callbacks settle the promise of a command that is waiting for its reply. */
-interface PendingReply {
-  resolve(reply: Reply): void;
-  reject(error: Error): void;
-}
-
 export class Shell implements NetworkEvents {
   readonly machine: SwarmMachine;
   readonly #options: ShellOptions;
-  readonly #pending = new Map<number, PendingReply>();
+  readonly #pending = new Map<number, Omit<PromiseWithResolvers<Reply>, "promise">>();
   /** This queue holds the inputs that the core has not handled yet. */
   readonly #inputs: In[] = [];
   /** These effects wait until `#holds` is 0 again. */
@@ -67,19 +61,16 @@ export class Shell implements NetworkEvents {
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | null = null;
-  #whenLeft: () => void = () => {};
+  readonly #left = Promise.withResolvers<void>();
   /**
    * Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. It
    * also resolves when the core has broken, and so cannot leave any more.
    */
-  readonly left: Promise<void>;
+  readonly left: Promise<void> = this.#left.promise;
 
   constructor(options: ShellOptions) {
     this.#options = options;
     this.machine = new SwarmMachine(options.self, options.clock.localMs());
-    this.left = new Promise((resolve) => {
-      this.#whenLeft = resolve;
-    });
   }
 
   /** Starts the core by giving it its first input. */
@@ -105,7 +96,7 @@ export class Shell implements NetworkEvents {
       if (!(error instanceof BrokenInvariant)) throw error;
       this.#options.broken(error);
       this.stop();
-      this.#whenLeft();
+      this.#left.resolve();
     } finally {
       this.#busy = false;
     }
@@ -235,7 +226,7 @@ export class Shell implements NetworkEvents {
       case "emit":
         return this.#options.event(effect.event);
       case "left":
-        return this.#whenLeft();
+        return this.#left.resolve();
     }
   }
 

@@ -26,8 +26,7 @@ export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHan
     if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
     // The console keeps its key until a start has succeeded, and the user may change the form meanwhile.
     const attempt = JSON.stringify([key, filled.output]);
-    const starting = runsByKey.get(attempt) ?? handler.start(filled.output);
-    runsByKey.set(attempt, starting);
+    const starting = runsByKey.getOrInsertComputed(attempt, () => handler.start(filled.output));
     starting.catch(() => runsByKey.delete(attempt));
     return reply.code(201).send({ run: await starting });
   });

@@ -76,8 +76,7 @@ export function fieldNames(columns: readonly string[]): string[] {
     const variable = variableName(name);
     if (variable === "") return takeName(`column${i + 1}`, taken);
     // Two columns with the same name get the same variable, so that a use of it is reported as ambiguous.
-    if (!derived.has(name)) derived.set(name, takeName(variable, taken));
-    return derived.get(name)!;
+    return derived.getOrInsertComputed(name, () => takeName(variable, taken));
   });
 }
 

@@ -13,12 +13,12 @@ const labels = new WeakMap<Series, Uint8Array>();
 export function encodeV1(batch: Batch): Uint8Array {
   const writer = Writer.create();
   for (const entry of batch.entries) {
-    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labelsOf(entry.series));
+    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labels.getOrInsertComputed(entry.series, labelsOf));
     writePoints(writer, entry, V1_FIELDS);
     writer.ldelim();
     if (!entry.exemplars?.length) continue;
     // Prometheus 2 reads the exemplars of a message before its histograms, and drops those of a series that is new.
-    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labelsOf(entry.series));
+    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labels.getOrInsertComputed(entry.series, labelsOf));
     writeExemplars(writer, entry, 3, (id) =>
       writer.uint32(tag(1, BYTES)).string(TRACE_LABEL).uint32(tag(2, BYTES)).string(id),
     );
@@ -28,14 +28,10 @@ export function encodeV1(batch: Batch): Uint8Array {
 }
 
 function labelsOf(series: Series): Uint8Array {
-  const known = labels.get(series);
-  if (known !== undefined) return known;
   const writer = Writer.create();
   for (const [name, value] of series.labels) {
     writer.uint32(tag(1, BYTES)).fork();
     writer.uint32(tag(1, BYTES)).string(name).uint32(tag(2, BYTES)).string(value).ldelim();
   }
-  const encoded = writer.finish();
-  labels.set(series, encoded);
-  return encoded;
+  return writer.finish();
 }

@@ -14,12 +14,7 @@ const TYPES: Readonly<Record<MeterType, number>> = { counter: 1, gauge: 2, histo
 export function encodeV2(batch: Batch): Uint8Array {
   // The first symbol is always the empty string, which also stands for "no unit".
   const symbols = new Map([["", 0]]);
-  const symbol = (text: string): number => {
-    const known = symbols.get(text);
-    if (known !== undefined) return known;
-    symbols.set(text, symbols.size);
-    return symbols.size - 1;
-  };
+  const symbol = (text: string): number => symbols.getOrInsert(text, symbols.size);
   // All series of a meter have the same metadata, so it is encoded once.
   const metadata = new Map<Meter, Uint8Array>();
   const series = Writer.create();
@@ -30,9 +25,7 @@ export function encodeV2(batch: Batch): Uint8Array {
     series.ldelim();
     writePoints(series, entry, V2_FIELDS);
     writeExemplars(series, entry, 4, (id) => series.uint32(symbol(TRACE_LABEL)).uint32(symbol(id)));
-    let about = metadata.get(meter);
-    if (about === undefined) metadata.set(meter, (about = metadataOf(meter, symbol)));
-    series.raw(about).ldelim();
+    series.raw(metadata.getOrInsertComputed(meter, () => metadataOf(meter, symbol))).ldelim();
   }
   const writer = Writer.create();
   for (const text of symbols.keys()) writer.uint32(tag(4, BYTES)).string(text);

@@ -1,5 +1,6 @@
 // Reads the settings of the output `influxdb` from its URL and the K6_INFLUXDB_ variables.
 
+import { unescape } from "node:querystring";
 import { invalidConfig } from "../../common/errors.ts";
 import type { OutputContext } from "./output.ts";
 import { booleanOf, intervalMsOf, variablesOf } from "./variables.ts";
@@ -51,7 +52,7 @@ export function influxSettingsOf(argument: string, context: OutputContext): Infl
       "the address of --out influxdb must begin with http:// or https://, or be udp://HOST:PORT",
       EXAMPLE,
     );
-  const { USERNAME: user = decoded(address.username), PASSWORD: password = decoded(address.password) } = given;
+  const { USERNAME: user = unescape(address.username), PASSWORD: password = unescape(address.password) } = given;
   const { PRECISION: precision = "ns", PROXY: proxy = null } = given;
   if (!Object.hasOwn(PRECISIONS, precision))
     throw invalidConfig(`--out influxdb has no precision "${precision}"`, "Choose one of ns, us, ms, s, m, h.");
@@ -81,10 +82,10 @@ function fromUrl(text: string): Given {
   const given: Given = {};
   const path = plain?.[1] ?? url!.pathname;
   const database = plain?.[1] ?? path.slice(path.lastIndexOf("/") + 1);
-  if (database !== "") given.DB = decoded(database);
+  if (database !== "") given.DB = unescape(database);
   if (plain === null) given.ADDR = `${url!.protocol}//${url!.host}${path.slice(0, path.length - database.length)}`;
   if (plain === null && url!.username !== "")
-    Object.assign(given, { USERNAME: decoded(url!.username), PASSWORD: decoded(url!.password) });
+    Object.assign(given, { USERNAME: unescape(url!.username), PASSWORD: unescape(url!.password) });
   const query = new URLSearchParams(plain === null ? url!.search : plain[2]);
   for (const key of query.keys()) {
     if (!Object.hasOwn(PARAMETERS, key))
@@ -92,10 +93,6 @@ function fromUrl(text: string): Given {
     given[PARAMETERS[key as keyof typeof PARAMETERS]] = query.getAll(key).join(",");
   }
   return given;
-}
-
-function decoded(text: string): string {
-  return process.getBuiltinModule("node:querystring").unescape(text);
 }
 
 function countOf(text: string, name: string): number {

@@ -8,7 +8,7 @@ import { pairsOf, type SampleSeries } from "../../metrics/samples/sample.ts";
 import { K6Series } from "../remote-write/k6-series.ts";
 import type { SenderEvent } from "../remote-write/sender.ts";
 import { remoteWriteVariables } from "./choice.ts";
-import type { OutputContext, PlannedOutput } from "./output.ts";
+import { type OutputContext, type PlannedOutput, cached } from "./output.ts";
 import { booleanOf } from "./variables.ts";
 
 /** One URL with one status takes nine series. With more, a push would stall the command for seconds. */
@@ -63,9 +63,7 @@ function labeller(list: string): (series: SampleSeries) => SampleSeries {
     const message = `K6_PROMETHEUS_RW_LABELS has ${JSON.stringify(pair)}, which is no label`;
     throw new LoadswarmError("CONFIG_INVALID", message, "For example: environment=test,team=shop");
   });
-  const known = new WeakMap<SampleSeries, SampleSeries>();
-  const add = (one: SampleSeries) => ({ ...one, tags: pairsOf(Object.fromEntries([...one.tags, ...labels])) });
-  return (series) => known.getOrInsertComputed(series, add);
+  return cached((one: SampleSeries) => ({ ...one, tags: pairsOf(Object.fromEntries([...one.tags, ...labels])) }));
 }
 
 export function overflowText(output: string): string {

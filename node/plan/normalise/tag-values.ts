@@ -41,20 +41,18 @@ export class TagValues {
   }
 
   #partsOf(template: string): readonly TemplatePart[] {
-    if (!this.#parts.has(template)) this.#parts.set(template, valid(parseTemplate(template)));
-    return this.#parts.get(template)!;
+    return this.#parts.getOrInsertComputed(template, () => valid(parseTemplate(template)));
   }
 
   #columnOf(part: TemplatePart): ReadonlySet<string> | null {
     if (typeof part === "string" || !("variable" in part)) return null;
     const { variable } = part;
-    if (!this.#columns.has(variable)) {
+    return this.#columns.getOrInsertComputed(variable, () => {
       // The values of a table in a file are not known here.
       const table = this.#tables.find(({ fields, file }) => file === undefined && fields.includes(variable));
       const column = table?.fields.indexOf(variable) ?? -1;
-      this.#columns.set(variable, table === undefined ? null : new Set(table.rows.map((row) => row[column]!)));
-    }
-    return this.#columns.get(variable) ?? null;
+      return table === undefined ? null : new Set(table.rows.map((row) => row[column]!));
+    });
   }
 }
 

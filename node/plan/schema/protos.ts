@@ -90,11 +90,9 @@ export class Protos {
 
   /** Looks up a method by its name in the form `package.Service/Method`. */
   find(name: string): Read<Rpc> {
-    const known = this.#found.get(name);
-    if (known !== undefined) return known;
-    const found = this.#methods.includes(name) ? good(rpcOf(methodIn(this.#root, name))) : this.#unknownMethod(name);
-    this.#found.set(name, found);
-    return found;
+    return this.#found.getOrInsertComputed(name, () =>
+      this.#methods.includes(name) ? good(rpcOf(methodIn(this.#root, name))) : this.#unknownMethod(name),
+    );
   }
 
   #unknownMethod(name: string): Read<never> {

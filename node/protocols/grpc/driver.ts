@@ -79,16 +79,12 @@ export class GrpcDriver implements Driver {
   }
 
   #serviceOf({ origin, path }: PreparedRequest, owner: object): ReflectedService {
-    let services = this.#reflected.get(owner);
-    if (services === undefined) this.#reflected.set(owner, (services = new Map()));
+    const services = this.#reflected.getOrInsertComputed(owner, () => new Map());
     const name = path.slice(1, path.lastIndexOf("/"));
-    let service = services.get(`${origin} ${name}`);
-    if (service === undefined) {
+    return services.getOrInsertComputed(`${origin} ${name}`, () => {
       const { ReflectedService } = require("./reflected-call.ts") as typeof import("./reflected-call.ts");
-      service = new ReflectedService(name, this.#http2, (request, sink, rpc) => this.#call(request, sink, rpc));
-      services.set(`${origin} ${name}`, service);
-    }
-    return service;
+      return new ReflectedService(name, this.#http2, (request, sink, rpc) => this.#call(request, sink, rpc));
+    });
   }
 }
 

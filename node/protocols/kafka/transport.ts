@@ -133,8 +133,7 @@ class KafkaTransport extends LibraryTransport {
   async #subscribe(call: MessageCall, receive: Receive): Promise<void> {
     const topic = call.request.message!.values!["topic"]!;
     const leaders = await this.#cluster.findLeaders(topic);
-    const reader = readers.get(receive) ?? new Reader(topic, leaders.length, receive);
-    readers.set(receive, reader);
+    const reader = readers.getOrInsertComputed(receive, () => new Reader(topic, leaders.length, receive));
     const shares = new Map<Connection, number[]>();
     for (const partitions of Map.groupBy(leaders.keys(), (partition) => leaders[partition]).values()) {
       if (!this.mayContinue(call)) return;
@@ -159,8 +158,7 @@ class KafkaTransport extends LibraryTransport {
         for (const leaders = await this.#cluster.findLeaders(topic); count < leaders.length; count++) {
           const connection = await this.#cluster.connectionTo(leaders[count], topic);
           await reader.seek(connection, [count]);
-          const partitions = shares.get(connection) ?? [];
-          shares.set(connection, partitions);
+          const partitions = shares.getOrInsert(connection, []);
           if (partitions.push(count) === 1) this.#read(reader, connection, partitions).catch(this.lose);
         }
       } catch (error) {

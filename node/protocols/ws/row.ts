@@ -32,12 +32,11 @@ const known = new WeakMap<Scenario, ReadonlySet<string>>();
 
 /** Returns the names of the connections on which some step waits without sending. */
 function readConnectionsOf(scenario: Scenario): ReadonlySet<string> {
-  if (!known.has(scenario)) {
+  return known.getOrInsertComputed(scenario, () => {
     const all = requestsIn([...(scenario.vuSetup ?? []), ...scenario.flow]).flatMap((step) =>
       step.protocol === "ws" ? [step.message.settings as WsSettings] : [],
     );
     const waiting = all.filter(({ sends, messages }) => !sends && messages > 0);
-    known.set(scenario, new Set(waiting.map(({ connection }) => connection)));
-  }
-  return known.get(scenario)!;
+    return new Set(waiting.map(({ connection }) => connection));
+  });
 }

@@ -1,6 +1,6 @@
 // Converts an Artillery file and validates the plan, reporting everything at the lines of that file.
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
@@ -26,26 +26,21 @@ export function loadArtillery(
   env: Environment,
   warn: Context["warn"],
 ): LoadedPlan | null {
-  const folders: string[] = [];
+  using folders = new DisposableStack();
   const store = (jsonLines: string): string => {
-    folders.push(mkdtempSync(join(tmpdir(), "loadswarm-")));
-    const path = join(folders.at(-1)!, "payload.jsonl");
+    const path = join(folders.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-"))).path, "payload.jsonl");
     writeFileSync(path, jsonLines);
     return path;
   };
-  try {
-    const converted = convert(script, flags, env, store);
-    const beyond = converted.at.notes.find(({ needsScript }) => needsScript);
-    if (beyond === undefined) {
-      throwRefusals(script, converted.at.notes);
-      return validated(script, converted, flags, env, warn);
-    }
-    const message = "a plan cannot do this, so the file runs as a script, for which agents need --allow-scripts";
-    warn(placed(script, [{ ...beyond, message }])[0]!);
-    return null;
-  } finally {
-    for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+  const converted = convert(script, flags, env, store);
+  const beyond = converted.at.notes.find(({ needsScript }) => needsScript);
+  if (beyond === undefined) {
+    throwRefusals(script, converted.at.notes);
+    return validated(script, converted, flags, env, warn);
   }
+  const message = "a plan cannot do this, so the file runs as a script, for which agents need --allow-scripts";
+  warn(placed(script, [{ ...beyond, message }])[0]!);
+  return null;
 }
 
 /** Like `loadArtillery`, but returns the plan as it is written. Its environment variables need not be set yet. */

@@ -41,8 +41,7 @@ export async function compileScript(file: string, options: CompileOptions = {}):
     });
   const downloads = new Map<string, ReturnType<FetchUrl>>();
   const fetchUrl: FetchUrl = (url) => {
-    if (!downloads.has(url)) downloads.set(url, (options.fetchUrl ?? download)(url));
-    return downloads.get(url)!;
+    return downloads.getOrInsertComputed(url, () => (options.fetchUrl ?? download)(url));
   };
   let bundled = await bundle(resolve(file), { ...options, fetchUrl });
   let analysed = analyse(bundled);
