@@ -1,11 +1,12 @@
 // Checks the destinations of a command's outputs before it starts, and writes to each of them whatever happens to the
 // others.
 
-import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { type BigIntStats, fstatSync, statSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import { decodeText } from "../../common/text-encoding.ts";
+import { headOf } from "../../loader/files/bounded-file.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
 
 /** Swarm keys and operator keys show what they are within this many bytes. */
@@ -76,14 +77,8 @@ function overwritten(
 }
 
 function isKey(path: string): boolean {
-  const head = Buffer.alloc(KEY_HEAD_BYTES);
   try {
-    const descriptor = openSync(path, "r");
-    try {
-      return KEY_HEAD.test(decodeText(head.subarray(0, readSync(descriptor, head))));
-    } finally {
-      closeSync(descriptor);
-    }
+    return KEY_HEAD.test(decodeText(headOf(path, KEY_HEAD_BYTES)));
   } catch {
     // A file may be writable without being readable.
     return false;

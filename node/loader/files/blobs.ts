@@ -1,18 +1,17 @@
 // Reads the files that travel beside a plan, and names their content in its document.
 
 import { hash } from "node:crypto";
-import { statSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { BlobRef } from "../../plan/types.ts";
-import { readBoundedBytes } from "./bounded-file.ts";
+import { readBoundedBytes, statsOf } from "./bounded-file.ts";
 
 /** The files of a run may have this size together. It is also what an agent accepts by default. */
 export const MAX_FILES_BYTES = 256 * 1024 * 1024;
 
 /** Refuses files that are too large together, without reading them. A file that cannot be read is left to its reader. */
 export function checkSizes(paths: Iterable<string>, maxBytes = MAX_FILES_BYTES): void {
-  const sizes = [...new Set(paths)].map((path) => ({ path, sizeBytes: sizeOf(path) }));
+  const sizes = [...new Set(paths)].map((path) => ({ path, sizeBytes: statsOf(path)?.size ?? 0 }));
   const totalBytes = sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (totalBytes <= maxBytes) return;
   const { path, sizeBytes } = sizes.reduce((a, b) => (b.sizeBytes > a.sizeBytes ? b : a));
@@ -56,14 +55,6 @@ export function withBlobs(
   if (totalBytes > maxBytes) throw filesTooLarge(`the plan's files take ${totalBytes} bytes in an agent`, maxBytes);
   const plan = JSON.parse(document) as { files?: object };
   return { document: JSON.stringify({ ...plan, files: { ...plan.files, ...Object.fromEntries(added) } }), blobs };
-}
-
-function sizeOf(path: string): number {
-  try {
-    return statSync(path).size;
-  } catch {
-    return 0;
-  }
 }
 
 function filesTooLarge(what: string, maxBytes: number): LoadswarmError {

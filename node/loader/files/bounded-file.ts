@@ -1,6 +1,6 @@
 // Reads a user-supplied file, pipe or device with a size limit.
 
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { type Stats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
 
 const STDIN = 0;
@@ -44,6 +44,26 @@ export function readBoundedBytes(file: string, maxBytes: number): Buffer | null 
     return whole;
   } finally {
     if (descriptor !== STDIN) closeSync(descriptor);
+  }
+}
+
+/** Returns the first bytes of a file. Throws the errors of the file system unchanged. */
+export function headOf(file: string, maxBytes: number): Buffer {
+  const descriptor = openSync(file, "r");
+  try {
+    const buffer = Buffer.allocUnsafe(maxBytes);
+    return buffer.subarray(0, readSync(descriptor, buffer));
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Returns null after any error, also for a text that can be no path, such as one that is too long. */
+export function statsOf(path: string): Stats | null {
+  try {
+    return statSync(path);
+  } catch {
+    return null;
   }
 }
 

@@ -1,11 +1,11 @@
 // Reads what a user has named as the test. It reads no more than is asked for, and a pipe only once.
 
-import { closeSync, existsSync, openSync, readSync, type Stats, statSync } from "node:fs";
+import { type Stats, existsSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
-import { readBoundedBytes } from "./bounded-file.ts";
+import { headOf, readBoundedBytes, statsOf } from "./bounded-file.ts";
 import { textOf } from "./plan-file.ts";
 
 /** Every format that the loader knows shows what it is within this many bytes. */
@@ -35,7 +35,7 @@ export class Input {
       const message = `${this.shownName} is neither a file nor a URL`;
       throw new LoadswarmError("USAGE", message, "Put http:// or https:// before it.");
     }
-    this.#stats = this.url === null && name !== "-" ? orNull(() => statSync(name)) : null;
+    this.#stats = this.url === null && name !== "-" ? statsOf(name) : null;
   }
 
   get isFolder(): boolean {
@@ -45,8 +45,13 @@ export class Input {
   /** Returns the first bytes, also of a file that is too large for a plan. It returns none if they cannot be read. */
   head(): Buffer {
     if (this.url !== null) return Buffer.alloc(0);
-    const bytes = orNull(() => (this.#stats?.isFile() ? headOf(this.name) : this.#read()));
-    return bytes?.subarray(0, HEAD_BYTES) ?? Buffer.alloc(0);
+    try {
+      const bytes = this.isFile ? headOf(this.name, HEAD_BYTES) : this.#read();
+      return bytes?.subarray(0, HEAD_BYTES) ?? Buffer.alloc(0);
+    } catch {
+      // The source that reads the whole file reports why it cannot.
+      return Buffer.alloc(0);
+    }
   }
 
   /** Returns the text of a plan. @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE */
@@ -79,23 +84,4 @@ function urlOf(name: string): URL | null {
   if (url !== null || /^https?:/.test(name)) return url;
   const hint = "Write SCHEME://HOST:PORT/TOPIC, and percent-encode a password.";
   throw new LoadswarmError("USAGE", "the URL is not valid", hint);
-}
-
-function headOf(file: string): Buffer {
-  const descriptor = openSync(file, "r");
-  try {
-    const buffer = Buffer.allocUnsafe(HEAD_BYTES);
-    return buffer.subarray(0, readSync(descriptor, buffer));
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** The source that reads the whole file reports why it cannot. */
-function orNull<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
 }

@@ -3,6 +3,7 @@
 import { globSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import { statsOf } from "./bounded-file.ts";
 
 /** Returns the file itself, or all files below a folder. */
 export function filesIn(path: string): string[] {
@@ -40,9 +41,5 @@ export function planNameOf(file: string, otherwise: string): string {
 
 /** Returns false also for a text that can be no path, such as one that is too long. */
 export function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
+  return statsOf(path)?.isFile() ?? false;
 }

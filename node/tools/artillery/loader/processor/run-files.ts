@@ -1,9 +1,10 @@
 // Collects the files that travel with a processor, which can read no others on an agent.
 
-import { globSync, realpathSync, type Stats, statSync } from "node:fs";
+import { globSync, realpathSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { checkSizes, readBlob } from "../../../../loader/files/blobs.ts";
+import { statsOf } from "../../../../loader/files/bounded-file.ts";
 import { LIMITS } from "../../../../plan/defaults.ts";
 
 /** Matches one string, or several in a row such as the arguments of `path.join`. */
@@ -48,7 +49,7 @@ export class RunFiles {
 
   /** Adds the files that match a pattern or lie in a matching folder, and returns their paths. */
   addAll(pattern: string, cwd = this.#folder): string[] {
-    const matches = statsOf(resolve(cwd, pattern)) === undefined ? globSync(pattern, { cwd }) : [pattern];
+    const matches = statsOf(resolve(cwd, pattern)) === null ? globSync(pattern, { cwd }) : [pattern];
     const paths = matches.flatMap((match) => [resolve(cwd, match), ...filesIn(resolve(cwd, match))]);
     return paths.filter((path) => this.add(path) !== null);
   }
@@ -78,7 +79,7 @@ export class RunFiles {
   }
 
   #addGuessed(path: string, mayBeFolder: boolean): void {
-    if (statsOf(path) === undefined || !this.#mayRead(path) || path.includes("node_modules")) return;
+    if (statsOf(path) === null || !this.#mayRead(path) || path.includes("node_modules")) return;
     const inside = mayBeFolder ? globSync("*", { cwd: path }).map((name) => join(path, name)) : [];
     for (const each of [path, ...(inside.length > MAX_GUESSED_FILES ? [] : inside)]) this.add(each);
   }
@@ -94,13 +95,4 @@ function filesIn(folder: string): string[] {
   if (statsOf(folder)?.isDirectory() !== true) return [];
   const names = globSync("**", { cwd: folder, exclude: ["**/node_modules"] });
   return names.map((name) => join(folder, name)).sort();
-}
-
-/** Any string of the code is tried as a path, so no error counts. */
-function statsOf(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
 }
