@@ -1,8 +1,9 @@
 // Starts an agent together with its API. The API starts first, because its address is advertised to other agents.
 
 import { hostname } from "node:os";
+import type { FastifyInstance } from "fastify";
 import { Agent, type Published } from "../agent/agent.ts";
-import { type AgentConfig as OwnConfig, type CheckedConfig, checkConfig } from "../agent/config/config.ts";
+import { type AgentConfig as OwnConfig, checkConfig } from "../agent/config/config.ts";
 import type { LocustFormHandler } from "../common/locust-form.ts";
 
 export type { Published };
@@ -20,19 +21,22 @@ export interface ServedAgent {
   leave(): Promise<void>;
 }
 
-/** These are an agent's HTTP servers: the API and the optional health server. */
-interface HttpServers {
-  readonly apiUrl: string | null;
-  readonly healthUrl: string | null;
-  close(): Promise<void>;
-}
-
 /** Starts the HTTP servers and the agent. If any step fails, closes what was started and rethrows the error. */
 export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   const checked = checkConfig(config);
   let running: Agent | null = null;
-  const { apiUrl, healthUrl, close } = await startServers(checked, () => running, config.locustForm);
+  const servers: FastifyInstance[] = [];
+  const close = () => Promise.all(servers.map((server) => server.close()));
+  const urlOf = ({ server, url }: { server: FastifyInstance; url: string }): string => {
+    servers.push(server);
+    return url;
+  };
   try {
+    const { api, health } = checked;
+    // An agent without a server does not load fastify.
+    const http = () => import("./server.ts");
+    const apiUrl = api && urlOf(await (await http()).serveApi(api, () => running, checked, config.locustForm));
+    const healthUrl = health && urlOf(await (await http()).serveHealth(health, () => running));
     const agent = await Agent.start(checked, advertised(apiUrl));
     running = agent;
     return {
@@ -54,25 +58,4 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
 /** An API that listens on all interfaces is advertised under the machine's name, since 0.0.0.0 leads nowhere. */
 function advertised(apiUrl: string | null): string {
   return apiUrl?.replace(/\/\/(0\.0\.0\.0|\[::\]):/, () => `//${hostname()}:`) ?? "";
-}
-
-async function startServers(
-  config: CheckedConfig,
-  agent: () => Agent | null,
-  locustForm?: LocustFormHandler,
-): Promise<HttpServers> {
-  const { api, health } = config;
-  if (api === null && health === null) return { apiUrl: null, healthUrl: null, close: async () => {} };
-  const { serveApi, serveHealth } = await import("./server.ts");
-  const first = api === null ? null : await serveApi(api, agent, config, locustForm);
-  try {
-    const second = health === null ? null : await serveHealth(health, agent);
-    const close = async () => {
-      await Promise.all([first?.server.close(), second?.server.close()]);
-    };
-    return { apiUrl: first?.url ?? null, healthUrl: second?.url ?? null, close };
-  } catch (cause) {
-    await first?.server.close();
-    throw cause;
-  }
 }

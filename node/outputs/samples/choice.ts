@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { pushConfig } from "../../cli/args/push-options.ts";
 import { warn } from "../../cli/warnings.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -10,21 +11,10 @@ import { truthOf } from "../../common/truth.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import { K6_SIGV4_VARIABLES } from "../remote-write/receiver-settings.ts";
 
+type PushValues = Parameters<typeof pushConfig>[0];
+
 /** The keys are the names of our options. A key is absent if no variable sets it. */
-export interface RemoteWriteValues {
-  "remote-write-url"?: string;
-  "remote-write-interval"?: number;
-  "remote-write-auth"?: string;
-  "remote-write-user"?: string;
-  "remote-write-password-file"?: string;
-  "remote-write-token-file"?: string;
-  "remote-write-header"?: readonly string[];
-  "remote-write-cert"?: string;
-  "remote-write-key"?: string;
-  "remote-write-insecure"?: boolean;
-  "remote-write-histograms"?: string;
-  "remote-write-trend-stats"?: string;
-}
+export type RemoteWriteValues = { -readonly [Name in keyof PushValues]?: PushValues[Name] };
 
 const PREFIX = "K6_PROMETHEUS_RW_";
 export const REMOTE_WRITE = "experimental-prometheus-rw";

@@ -3,11 +3,9 @@
 import { decodedMappings, encodedMappings, presortedDecodedMap, TraceMap } from "@jridgewell/trace-mapping";
 import { LEAST_UPPER_BOUND, originalPositionFor, type SourceMapSegment, traceSegment } from "@jridgewell/trace-mapping";
 import { MagicString } from "magic-string";
+import type { Place } from "../../../../common/diagnostic.ts";
 
-export interface Origin {
-  readonly file: string;
-  readonly line: number;
-  readonly column: number;
+export interface Origin extends Place {
   /** The name that the user wrote, if the bundler changed it. */
   readonly name: string | null;
 }
