@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import type { DestinationStream, LogFn } from "pino";
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig } from "../common/errors.ts";
 import { printableLines } from "../common/printable.ts";
 import type { Logger } from "../mesh/logger.ts";
 
@@ -25,7 +25,7 @@ const RETRY_MS = 5000;
 export function createLog(level: string, agent: string, node = ""): Logger {
   if (!LEVELS.includes(level)) {
     const hint = `choose one of ${LEVELS.join(", ")}`;
-    throw new LoadswarmError("CONFIG_INVALID", `unknown log level "${level}"`, hint);
+    throw invalidConfig(`unknown log level "${level}"`, hint);
   }
   const base = node === "" ? { agent } : { agent, node };
   let logger: Logger | null = null;

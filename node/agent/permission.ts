@@ -1,7 +1,7 @@
 // Checks whether this agent may publish a plan or change the rate of a run, and derives a run's idempotency key.
 
 import { createHash } from "node:crypto";
-import { LoadswarmError } from "../common/errors.ts";
+import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
@@ -62,11 +62,7 @@ export function checkPublishRequest(
  */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
   if (!(factor >= 0 && factor <= MAX_FACTOR))
-    throw new LoadswarmError(
-      "USAGE",
-      `the factor ${factor} is out of range`,
-      `choose a factor from 0 to ${MAX_FACTOR}`,
-    );
+    throw usageError(`the factor ${factor} is out of range`, `choose a factor from 0 to ${MAX_FACTOR}`);
   const why = whyNotScaled(spec.plan, factor);
   if (why !== null)
     throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");

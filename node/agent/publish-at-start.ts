@@ -1,7 +1,7 @@
 // Implements `agent --publish`: all agents start with the same plan, and one of them publishes it once per swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig } from "../common/errors.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import type { Plan } from "../plan/types.ts";
 import { missingZones, missingZonesText } from "../plan/zones.ts";
@@ -25,8 +25,7 @@ export interface PlanAtStart {
  */
 export function checkPlanAtStart({ plan }: PlanAtStart): void {
   if (plan.start.minAgents >= 2) return;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `the plan ${plan.name} needs only ${plan.start.minAgents} agent, so every agent that starts would run it on its own`,
     "add start: { minAgents: N } to the plan, where N is more than half of the agents you will start",
   );

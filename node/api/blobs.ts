@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Draft } from "../agent/files/blob-store.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import { usageError } from "../common/errors.ts";
 
 /** An upload that pauses for this long is ended, because it reserves memory that runs may need. */
 const MAX_PAUSE_MS = 30_000;
@@ -31,7 +31,7 @@ export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
       const draft = support.store.draft(file);
       if (!(await receive(raw, draft))) {
         const hint = "name the file by the SHA-256 of its bytes, which `sha256sum FILE` prints";
-        throw new LoadswarmError("USAGE", `the body does not have the SHA-256 ${sha256}`, hint);
+        throw usageError(`the body does not have the SHA-256 ${sha256}`, hint);
       }
       await support.share(file);
       return reply.code(201).send(file);

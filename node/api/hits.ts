@@ -1,7 +1,7 @@
 // Turns the body of `POST /tests`, `{hits_per_sec, duration_sec, workers}`, into a constant-rate plan.
 
 import { createHash, randomUUID } from "node:crypto";
-import { LoadswarmError } from "../common/errors.ts";
+import { usageError } from "../common/errors.ts";
 
 export interface HitsParameters {
   readonly hits_per_sec: number;
@@ -18,8 +18,7 @@ export const HITS_DEFAULTS: HitsParameters = { hits_per_sec: 10, duration_sec: 1
 /** Returns the agent's target URL, which `route` needs. Throws USAGE if there is none. */
 export function requireTargetUrl(targetUrl: string | null, route: string): URL {
   if (targetUrl !== null) return new URL(targetUrl);
-  throw new LoadswarmError(
-    "USAGE",
+  throw usageError(
     `no target is configured for ${route}`,
     "start the agent with --target-url http://host:port/path, or set LOADSWARM_TARGET_URL",
   );
@@ -60,16 +59,15 @@ function readBody(body: string): Partial<HitsParameters> {
   try {
     value = JSON.parse(body);
   } catch (cause) {
-    throw new LoadswarmError("USAGE", "the body is not JSON", hint, cause);
+    throw usageError("the body is not JSON", hint, cause);
   }
   const fields = Object.entries(value !== null && typeof value === "object" ? value : { "": value });
   for (const [name, number] of fields) {
-    if (!Object.hasOwn(HITS_DEFAULTS, name)) throw new LoadswarmError("USAGE", `unknown parameter "${name}"`, hint);
+    if (!Object.hasOwn(HITS_DEFAULTS, name)) throw usageError(`unknown parameter "${name}"`, hint);
     if (typeof number !== "number" || !(number > 0)) {
-      throw new LoadswarmError("USAGE", `${name} must be a number above 0`, hint);
+      throw usageError(`${name} must be a number above 0`, hint);
     }
-    if (name === "workers" && !Number.isInteger(number))
-      throw new LoadswarmError("USAGE", "workers must be a whole number", hint);
+    if (name === "workers" && !Number.isInteger(number)) throw usageError("workers must be a whole number", hint);
   }
   return Object.fromEntries(fields);
 }

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Agent, Published } from "../agent/agent.ts";
 import { KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS } from "../agent/refusals.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import { LoadswarmError, usageError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
 import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
@@ -45,7 +45,7 @@ function originsOf(header: string | null): string[] {
   const origins = header?.split(" ") ?? [];
   if (origins.length <= LIMITS.targets && origins.every((origin) => URL.parse(origin)?.hostname)) return origins;
   const message = `Loadswarm-Origins must list at most ${LIMITS.targets} URLs`;
-  throw new LoadswarmError("USAGE", message, "separate them with spaces");
+  throw usageError(message, "separate them with spaces");
 }
 
 export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl: string | null): void {
@@ -59,8 +59,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     },
     async (request, reply) => {
       const text = typeof request.body === "string" ? request.body : "";
-      if (text.trim() === "")
-        throw new LoadswarmError("USAGE", "the request has no plan in its body", "send YAML or JSON");
+      if (text.trim() === "") throw usageError("the request has no plan in its body", "send YAML or JSON");
       if (Buffer.byteLength(text) > MAX_PLAN_BYTES) {
         throw new LoadswarmError("PLAN_TOO_LARGE", "the plan is larger than 1 MiB", "reduce its data");
       }
@@ -219,8 +218,7 @@ function changeIn(body: string): Change {
   } catch {
     // Invalid JSON gets the same error as any other invalid body, which is thrown below.
   }
-  throw new LoadswarmError(
-    "USAGE",
+  throw usageError(
     'the body must be a JSON object whose only field is the number "factor", "vus" or "rate"; "vus" may have a positive "spawnRate"',
     'send {"factor": 2}; 1 is the planned rate, 0 pauses the run. {"vus": 50} and {"rate": 200} set the swarm\'s total, and {"vus": 50, "spawnRate": 5} ramps to it',
   );

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { get as httpGet, type IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
 import { boundedBody } from "../common/bounded-body.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import { LoadswarmError, usageError } from "../common/errors.ts";
 import { type GuardPolicy, TargetGuard } from "../engine/base/guard.ts";
 import { RequestError } from "../engine/base/outcome.ts";
 import { requireTargetUrl } from "./hits.ts";
@@ -37,7 +37,7 @@ export function targetStatsRoute(server: FastifyInstance, targetUrl: string | nu
 
 function statsUrl(target: URL): URL {
   if (target.username === "" && target.password === "") return new URL("/stats", target.origin);
-  throw new LoadswarmError("USAGE", "the target URL must not contain credentials", "remove them from --target-url");
+  throw usageError("the target URL must not contain credentials", "remove them from --target-url");
 }
 
 /**

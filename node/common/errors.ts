@@ -70,6 +70,10 @@ export class FlagError extends LoadswarmError {
   }
 }
 
-export function invalidConfig(message: string, hint: string): LoadswarmError {
-  return new LoadswarmError("CONFIG_INVALID", message, hint);
+export function invalidConfig(message: string, hint: string, cause?: unknown): LoadswarmError {
+  return new LoadswarmError("CONFIG_INVALID", message, hint, cause);
+}
+
+export function usageError(message: string, hint: string, cause?: unknown): LoadswarmError {
+  return new LoadswarmError("USAGE", message, hint, cause);
 }

@@ -1,7 +1,7 @@
 // Turns what a user has, such as a URL, a plan or a k6 script, into a run that can be published. It prints nothing.
 
 import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../common/diagnostic.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { LogLine } from "../engine/base/resources.ts";
 import type { Plan } from "../plan/types.ts";
 import { withBlobs } from "./files/blobs.ts";
@@ -58,7 +58,7 @@ export async function load(source: string, options: SourceValues, caller: Caller
     log: onLog,
     needScripts() {
       hasCode = true;
-      if (scriptRefusal !== null) throw new LoadswarmError("USAGE", scriptRefusal, "");
+      if (scriptRefusal !== null) throw usageError(scriptRefusal, "");
     },
   };
   try {

@@ -1,6 +1,6 @@
 // Applies flags such as --rate, --vus and --insecure to the document of a plan.
 
-import { LoadswarmError } from "../common/errors.ts";
+import { usageError } from "../common/errors.ts";
 import { isTraceLink, TRACE_LINK_RULE } from "../common/trace-link.ts";
 import { executorDurationMs } from "../plan/schedule/duration.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
@@ -60,7 +60,7 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
   }
   if (paced.length !== 1) {
     const message = `--rate needs exactly one arrival-rate scenario; ${file} has ${paced.length}`;
-    throw new LoadswarmError("USAGE", message, `Set the rates in ${file}.`);
+    throw usageError(message, `Set the rates in ${file}.`);
   }
   const { name, executor } = paced[0]!;
   const timeFactor = duration === null ? 1 : duration / executorDurationMs(executor);
@@ -102,11 +102,7 @@ function stretched(durationMs: number, factor: number): number | string {
 function holdForever(document: Document, { scenarios }: Plan): void {
   const timed = scenarios.filter(({ executor }) => !("iterations" in executor));
   if (timed.length === 0)
-    throw new LoadswarmError(
-      "USAGE",
-      "--duration forever needs --vus here",
-      "The plan counts iterations and has no length.",
-    );
+    throw usageError("--duration forever needs --vus here", "The plan counts iterations and has no length.");
   for (const { name, executor } of timed) {
     const written = document.scenarios[name]!;
     const stages = written["stages"] as Written[] | undefined;
@@ -130,11 +126,7 @@ function endAfter(document: Document, { scenarios }: Plan, lengthMs: number): vo
     const written = document.scenarios[scenario.name]!;
     const leftMs = lengthMs - (endMsOf(scenario) - FOREVER_MS);
     if (leftMs <= 0)
-      throw new LoadswarmError(
-        "USAGE",
-        `--duration ends before ${scenario.name} has started or ramped up`,
-        "Give a longer one.",
-      );
+      throw usageError(`--duration ends before ${scenario.name} has started or ramped up`, "Give a longer one.");
     ((written["stages"] as Written[] | undefined)?.at(-1) ?? written)["duration"] = leftMs;
   }
 }
@@ -169,10 +161,10 @@ function replaceByUsers(
   const { scenarios } = plan;
   if (vus < scenarios.length) {
     const message = `--vus ${vus} is fewer than the ${scenarios.length} scenarios of the plan`;
-    throw new LoadswarmError("USAGE", message, "Every scenario needs at least one user.");
+    throw usageError(message, "Every scenario needs at least one user.");
   }
   if (durationMs === null && scenarios.some(({ executor }) => "iterations" in executor))
-    throw new LoadswarmError("USAGE", "--vus needs --duration here", "The plan counts iterations and has no length.");
+    throw usageError("--vus needs --duration here", "The plan counts iterations and has no length.");
   const lengthMs = durationMs ?? Math.max(...scenarios.map(endMsOf));
   replaceExecutors(document, plan, (weights, i) => {
     const share = divide(vus, weights)[i]!;
@@ -243,17 +235,11 @@ function overrideTrace(document: Document, sample: number | null, link: string |
   if (sample === null && link === null) return;
   const hint = "Write --trace 0.01 --trace-link 'https://traces.example.com/trace/{traceId}'.";
   if (toolOfDocument(document).format().own !== undefined)
-    throw new LoadswarmError(
-      "USAGE",
-      "--trace is only for URLs, plans, k6 scripts and Artillery files",
-      "Leave it out.",
-    );
-  if (sample === null && document["trace"] === undefined)
-    throw new LoadswarmError("USAGE", "--trace-link needs --trace", hint);
+    throw usageError("--trace is only for URLs, plans, k6 scripts and Artillery files", "Leave it out.");
+  if (sample === null && document["trace"] === undefined) throw usageError("--trace-link needs --trace", hint);
   if (sample !== null && (sample < 0 || sample > 1))
-    throw new LoadswarmError("USAGE", `--trace must be a fraction from 0 to 1, but is ${sample}`, hint);
-  if (link !== null && !isTraceLink(link))
-    throw new LoadswarmError("USAGE", `--trace-link must be ${TRACE_LINK_RULE}`, hint);
+    throw usageError(`--trace must be a fraction from 0 to 1, but is ${sample}`, hint);
+  if (link !== null && !isTraceLink(link)) throw usageError(`--trace-link must be ${TRACE_LINK_RULE}`, hint);
   const written = document["trace"] as Written | undefined;
   document["trace"] = { ...written, ...(sample !== null && { sample }), ...(link !== null && { link }) };
 }
@@ -261,12 +247,12 @@ function overrideTrace(document: Document, sample: number | null, link: string |
 function overrideLocalAddresses(document: Document, list: string): void {
   if (parseAddressRanges(list) === null) {
     const hint = "Write --local-ips 10.0.0.2,10.0.0.5-10.0.0.9,10.0.1.0/24.";
-    throw new LoadswarmError("USAGE", "--local-ips must be addresses, ranges or CIDR blocks", hint);
+    throw usageError("--local-ips must be addresses, ranges or CIDR blocks", hint);
   }
   // A k6 script has already taken the flag as its option `localIPs`.
   if ((document["script"] as { options?: Written } | undefined)?.options?.["localIPs"] !== undefined) return;
   if (toolOfDocument(document).traits.hasCode)
-    throw new LoadswarmError("USAGE", "--local-ips is only for URLs, plans and k6 scripts", "Leave it out.");
+    throw usageError("--local-ips is only for URLs, plans and k6 scripts", "Leave it out.");
   const defaults = (document["defaults"] ??= {}) as Written;
   // The settings of a scenario replace those under `defaults` as a whole.
   for (const owner of [defaults, ...Object.values(document.scenarios).filter((scenario) => "http" in scenario)])
@@ -276,11 +262,7 @@ function overrideLocalAddresses(document: Document, list: string): void {
 function overrideLateLimit({ scenarios }: Document, limitMs: number): void {
   const paced = Object.values(scenarios).filter((scenario) => "rate" in scenario || isRamp(scenario));
   if (paced.length === 0)
-    throw new LoadswarmError(
-      "USAGE",
-      "--late-limit needs a scenario with a rate",
-      "VUs have no schedule to be late for.",
-    );
+    throw usageError("--late-limit needs a scenario with a rate", "VUs have no schedule to be late for.");
   for (const scenario of paced) scenario["lateLimit"] = formatDuration(limitMs);
 }
 
@@ -290,8 +272,7 @@ const isRamp = ({ executor }: Written): boolean => executor === "ramping-arrival
 export function overrideTags(document: Document, tags: readonly string[]): void {
   for (const tag of tags) {
     const [, name, value] = /^([^=]+)=(.*)$/s.exec(tag) ?? [];
-    if (name === undefined)
-      throw new LoadswarmError("USAGE", `--tag ${tag} is not NAME=VALUE`, "Write --tag build=42.");
+    if (name === undefined) throw usageError(`--tag ${tag} is not NAME=VALUE`, "Write --tag build=42.");
     for (const scenario of Object.values(document.scenarios))
       scenario["tags"] = { ...(scenario["tags"] as Written | undefined), [name]: value };
   }

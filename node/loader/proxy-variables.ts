@@ -1,6 +1,6 @@
 // Turns the proxy variables into the `proxies` of a plan, so that every agent uses the same.
 
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig } from "../common/errors.ts";
 import { loginFileOf } from "../engine/base/network.ts";
 import { proxiedSchemeOf } from "../engine/base/proxy-choice.ts";
 import { PROXY_SCHEME } from "../plan/schema/connection.ts";
@@ -48,5 +48,5 @@ export function proxyUrlIn(name: string, value: string): URL {
   const url = URL.parse(value.includes("://") ? value : `http://${value}`);
   if (url !== null && PROXY_SCHEME.test(url.protocol) && url.hostname !== "") return url;
   const hint = "Write http://user:password@proxy:3128, with %XX for special characters, or use https:// or socks5://.";
-  throw new LoadswarmError("CONFIG_INVALID", `${name} is not the URL of a proxy`, hint);
+  throw invalidConfig(`${name} is not the URL of a proxy`, hint);
 }

@@ -1,7 +1,7 @@
 // Chooses which of its own addresses an agent advertises to other agents.
 
 import { isIP } from "node:net";
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig } from "../common/errors.ts";
 import { CIRCUIT } from "../core/membership/relays.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 
@@ -45,7 +45,7 @@ export function parseAdvertise(text: string): Advertise {
   const isHost = isIP(host) === 0 ? /[a-z]/i.test(plain ?? "") : /[^0:.]/.test(host);
   if (isHost && Number(port) <= 65_535) return { host, port: Number(port) };
   const hint = "write HOST:PORT, such as 203.0.113.7:7400, or none if this agent can only dial out";
-  throw new LoadswarmError("CONFIG_INVALID", `--advertise: other agents cannot dial "${text}"`, hint);
+  throw invalidConfig(`--advertise: other agents cannot dial "${text}"`, hint);
 }
 
 /** Adds what --advertise says to an agent's own addresses (core/membership/relays.ts). */

@@ -2,7 +2,7 @@
 
 import dns from "node:dns/promises";
 import { isIP } from "node:net";
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig } from "../common/errors.ts";
 
 export interface HostPort {
   readonly host: string;
@@ -18,7 +18,7 @@ export function parseHostPort(text: string, flag: string): HostPort {
   const port = Number(match?.[3]);
   if (match === null || port > 65535) {
     const hint = `write it like ${flag} 127.0.0.1:7700`;
-    throw new LoadswarmError("CONFIG_INVALID", `${flag}: "${text}" is not HOST:PORT`, hint);
+    throw invalidConfig(`${flag}: "${text}" is not HOST:PORT`, hint);
   }
   return { host: (match[1] ?? match[2])!, port };
 }

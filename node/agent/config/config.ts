@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { allowEntryError, type GuardPolicy } from "../../engine/base/guard.ts";
@@ -137,11 +137,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   const health = config.health === null ? null : parseHostPort(config.health, "--health");
   const workers = config.workers ?? usableCores();
   if (!Number.isInteger(workers) || workers < 1 || workers > MAX_WORKERS) {
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      `--workers ${workers} is not a valid number of load threads`,
-      `choose 1 to ${MAX_WORKERS}`,
-    );
+    throw invalidConfig(`--workers ${workers} is not a valid number of load threads`, `choose 1 to ${MAX_WORKERS}`);
   }
   checkLength(config.name, "--name");
   checkLength(config.zone, "--zone");
@@ -197,14 +193,10 @@ function checkOwnScript(config: AgentConfig): void {
   const needed = PROGRAMS.find(({ option }) => option.name === traits.program)?.option;
   if (needed !== undefined && !(allowScripts && config[needed.name])) {
     const message = `--publish names a ${noun}, and this agent runs none`;
-    throw new LoadswarmError("CONFIG_INVALID", message, `add --allow-scripts and --${needed.name} ${needed.value}`);
+    throw invalidConfig(message, `add --allow-scripts and --${needed.name} ${needed.value}`);
   }
   if (allowScripts === true || !traits.hasCode) return;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
-    "--publish names a script, and this agent runs none",
-    "add --allow-scripts",
-  );
+  throw invalidConfig("--publish names a script, and this agent runs none", "add --allow-scripts");
 }
 
 function ownKeyFilesOf({ swarmKeyFile, apiTokenFile, apiKey, remoteWrite: push }: AgentConfig): string[] {
@@ -219,8 +211,7 @@ function checkSecretsDir(directory: string | null): string | null {
     return directory;
   } catch (cause) {
     const isFile = (cause as NodeJS.ErrnoException).code === "ENOTDIR";
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
+    throw invalidConfig(
       `--secrets-dir ${directory} cannot be read: ${isFile ? "it is not a directory" : fileReason(cause, "read")}`,
       "give a directory with one file for each secret, such as a mounted Kubernetes Secret",
       cause,
@@ -230,8 +221,7 @@ function checkSecretsDir(directory: string | null): string | null {
 
 function checkMaxFiles(sizeBytes: number): number {
   if (Number.isInteger(sizeBytes) && sizeBytes > 0 && sizeBytes <= MAX_FILES_BYTES) return sizeBytes;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `--max-files-size of ${sizeBytes} bytes is out of range`,
     "choose a size above 0 and below 2 GiB",
   );
@@ -240,11 +230,7 @@ function checkMaxFiles(sizeBytes: number): number {
 /** Rejects a name or zone that is too long. Peers would refuse it, and with it every message from this agent. */
 function checkLength(text: string, flag: string): void {
   if (text.length <= MAX_NAME_LENGTH) return;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
-    `${flag} has ${text.length} characters`,
-    `shorten it to ${MAX_NAME_LENGTH} characters or fewer`,
-  );
+  throw invalidConfig(`${flag} has ${text.length} characters`, `shorten it to ${MAX_NAME_LENGTH} characters or fewer`);
 }
 
 /** A tunnel or a proxy exposes an agent even if it listens on loopback. */
@@ -271,8 +257,7 @@ function guardOf(config: AgentConfig, listen: HostPort | null): GuardPolicy {
   for (const entry of config.allowTargets) checkAllowEntry(entry);
   if (config.allowTargets.length > 0) return { allow: config.allowTargets };
   if (listen === null || isLoopback(listen.host)) return { loopbackOnly: true };
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `an agent that listens on ${listen.host} needs to know which targets it may send load to`,
     "list them, for example: --allow-target 10.20.0.0/16,shop.example.com",
   );
@@ -281,8 +266,7 @@ function guardOf(config: AgentConfig, listen: HostPort | null): GuardPolicy {
 /** Checks only the URL's syntax. Whether the target is allowed is checked when `POST /tests` publishes its plan. */
 function checkTargetUrl(url: string | null): string | null {
   if (url === null || /^https?:$/.test(URL.parse(url)?.protocol ?? "")) return url;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `--target-url ${JSON.stringify(url)} is not an HTTP URL`,
     "give the full URL: --target-url http://host:port/path",
   );
@@ -291,8 +275,7 @@ function checkTargetUrl(url: string | null): string | null {
 function checkOperators(operators: readonly string[]): readonly string[] {
   const invalid = operators.find((operator) => !isOperator(operator));
   if (invalid === undefined) return operators;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `--operators ${JSON.stringify(invalid)} is not an operator's public key`,
     "use the public key that `loadswarm keygen --operator --out operator.key` prints: --operators ed25519:…",
   );
@@ -302,8 +285,7 @@ function checkOperators(operators: readonly string[]): readonly string[] {
 export function checkAllowEntry(entry: string): void {
   const problem = allowEntryError(entry);
   if (problem === null) return;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
+  throw invalidConfig(
     `--allow-target ${JSON.stringify(entry)} ${problem}`,
     "give addresses, CIDR blocks and host names: --allow-target 192.0.2.7,10.20.0.0/16,shop.example.com",
   );
@@ -317,15 +299,10 @@ function readSwarmKey(file: string): Uint8Array {
     key = decodeText(readFileSync(file));
   } catch (cause) {
     const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      `the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`,
-      hint,
-      cause,
-    );
+    throw invalidConfig(`the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`, hint, cause);
   }
   if (!/^\/key\/swarm\/psk\/1\.0\.0\/\r?\n\/base16\/\r?\n[0-9a-f]{64}\s*$/i.test(key)) {
-    throw new LoadswarmError("CONFIG_INVALID", `${file} is not a swarm key`, keygenHint);
+    throw invalidConfig(`${file} is not a swarm key`, keygenHint);
   }
   return new TextEncoder().encode(key.trim());
 }

@@ -3,7 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { proxyFor } from "../../common/push-proxy.ts";
 import { decodeText } from "../../common/text-encoding.ts";
@@ -210,24 +210,14 @@ function certificatesOf({
     if (ca !== null) new X509Certificate(ca);
   } catch (cause) {
     const hint = "give a PEM file, which starts with -----BEGIN CERTIFICATE-----";
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      `--remote-write-ca ${caFile} does not contain a certificate`,
-      hint,
-      cause,
-    );
+    throw invalidConfig(`--remote-write-ca ${caFile} does not contain a certificate`, hint, cause);
   }
   try {
     // Loading node:tls takes 10 ms, so it is loaded only when there is a client certificate.
     if (cert !== null && key !== null) process.getBuiltinModule("node:tls").createSecureContext({ cert, key });
   } catch (cause) {
     const what = `--remote-write-cert ${certFile} and --remote-write-key ${keyFile} are not a certificate and its key`;
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      what,
-      "give both in PEM format, and the key without a passphrase",
-      cause,
-    );
+    throw invalidConfig(what, "give both in PEM format, and the key without a passphrase", cause);
   }
   return { ca, cert, key };
 }
@@ -236,8 +226,7 @@ function readSecret(file: string, flag: string): string {
   try {
     return decodeText(readFileSync(file));
   } catch (cause) {
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
+    throw invalidConfig(
       `${flag} ${file} cannot be read: ${fileReason(cause, "read")}`,
       "check the path and the file's permissions",
       cause,

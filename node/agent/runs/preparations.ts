@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import type { RunSpec } from "../../core/records.ts";
 import { networkOf } from "../../engine/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../engine/base/resources.ts";
@@ -148,7 +148,7 @@ export class Preparations {
 
   #checkScript({ plan, planHash }: Wanted): void {
     const refusal = plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan) : null;
-    if (refusal !== null) throw new LoadswarmError("CONFIG_INVALID", refusal, "see the manual's page on deployment");
+    if (refusal !== null) throw invalidConfig(refusal, "see the manual's page on deployment");
   }
 
   /** A script computes the names of its secrets, so one that imports `k6/secrets` gets them all, and any other none. */

@@ -2,7 +2,7 @@
 
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
@@ -73,5 +73,5 @@ export class SecretsDirectory {
 }
 
 function missing(message: string): LoadswarmError {
-  return new LoadswarmError("CONFIG_INVALID", message, "give every agent a --secrets-dir with a file for each secret");
+  return invalidConfig(message, "give every agent a --secrets-dir with a file for each secret");
 }

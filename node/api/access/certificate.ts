@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { createSecureContext, type Server } from "node:tls";
 import type { ApiAccess } from "../../agent/config/api-access.ts";
 import type { Logger } from "../../agent/log.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
@@ -27,7 +27,7 @@ export async function readCertificate({ certFile, keyFile }: Files): Promise<Cer
     return pair;
   } catch (cause) {
     const reason = (cause as { reason?: string }).reason ?? String(cause);
-    throw new LoadswarmError("CONFIG_INVALID", `--api-cert and --api-key cannot be used: ${reason}`, HINT, cause);
+    throw invalidConfig(`--api-cert and --api-key cannot be used: ${reason}`, HINT, cause);
   }
 }
 
@@ -52,6 +52,6 @@ async function readPem(path: string, flag: string): Promise<string> {
     return text;
   } catch (cause) {
     const message = `${flag} ${path} cannot be read: ${fileReason(cause, "read")}`;
-    throw new LoadswarmError("CONFIG_INVALID", message, HINT, cause);
+    throw invalidConfig(message, HINT, cause);
   }
 }

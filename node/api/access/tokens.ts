@@ -3,7 +3,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { Logger } from "../../agent/log.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
@@ -89,11 +89,11 @@ export class TokenFile {
     const hint = `write one token on each line, as NAME TOKEN or NAME TOKEN ${READ_ONLY}; \`openssl rand -hex 32\` makes one`;
     const text = await file.#read().catch((cause: unknown) => {
       const message = `--api-token-file ${path} cannot be read: ${fileReason(cause, "read")}`;
-      throw new LoadswarmError("CONFIG_INVALID", message, hint, cause);
+      throw invalidConfig(message, hint, cause);
     });
     const parsed = parseTokens(text);
     const problem = parsed.problems[0] ?? (parsed.tokens.length === 0 ? "there is no token" : null);
-    if (problem !== null) throw new LoadswarmError("CONFIG_INVALID", `--api-token-file ${path}: ${problem}`, hint);
+    if (problem !== null) throw invalidConfig(`--api-token-file ${path}: ${problem}`, hint);
     file.#take(text, parsed);
     return file;
   }

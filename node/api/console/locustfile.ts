@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from "fastify";
 import * as v from "valibot";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
 import { idempotencyKeyOf, KEY_HEADERS } from "../idempotency.ts";
 
@@ -21,7 +21,7 @@ export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHan
   const runsByKey = new Map<string, Promise<string>>();
   server.post("/api/v1/locustfile", { schema: { hide: true, headers: KEY_HEADERS } }, async (request, reply) => {
     const filled = v.safeParse(FILLED, request.body);
-    if (!filled.success) throw new LoadswarmError("USAGE", "the body is not the console's form", "reload the page");
+    if (!filled.success) throw usageError("the body is not the console's form", "reload the page");
     const key = idempotencyKeyOf(request);
     if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
     // The console keeps its key until a start has succeeded, and the user may change the form meanwhile.

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { Agent } from "../../agent/agent.ts";
 import { type LoadedUpload, MAX_UPLOAD_BYTES, type Validation } from "../../common/console-api.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Upload, UploadLoader } from "../../loader/upload/load-upload.ts";
 import { receive } from "../blobs.ts";
 import { idempotencyKeyOf, KEY_HEADERS } from "../idempotency.ts";
@@ -50,7 +50,7 @@ async function uploadOf({ headers, raw }: FastifyRequest, reply: FastifyReply, a
   const { "content-type": contentType = "", "content-length": length } = headers;
   if (!/^multipart\/form-data\b/i.test(contentType) || length === undefined) {
     const hint = "send it as `curl -F source=plan.yaml -F file=@plan.yaml` does";
-    throw new LoadswarmError("USAGE", "the body must be multipart/form-data with a Content-Length", hint);
+    throw usageError("the body must be multipart/form-data with a Content-Length", hint);
   }
   if (Number(length) > MAX_UPLOAD_BYTES) {
     const message = `the upload is larger than ${MAX_UPLOAD_BYTES / 2 ** 20} MiB`;

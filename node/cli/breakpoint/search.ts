@@ -1,6 +1,6 @@
 // Chooses the rate of each step in the search for the highest rate that a target sustains.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
@@ -37,12 +37,12 @@ type RangeFlags = Record<"rate" | "max-rate", number> & Record<"vus" | "max-vus"
 export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus": maxVus }: RangeFlags): Range {
   if (toolOf(plan).hooks?.().withUsers === undefined) {
     if ((vus ?? maxVus) === null) return { start: rate, max: maxRate, isUsers: false };
-    throw new LoadswarmError("USAGE", "--vus and --max-vus are only for a locustfile", "Use --rate and --max-rate.");
+    throw usageError("--vus and --max-vus are only for a locustfile", "Use --rate and --max-rate.");
   }
   const max = maxVus ?? Math.max(10_000, vus ?? 0);
   const start = vus ?? Math.min(10, max);
   if (start <= max) return { start, max, isUsers: true };
-  throw new LoadswarmError("USAGE", "--max-vus is below --vus", "The search starts at --vus and goes up.");
+  throw usageError("--max-vus is below --vus", "The search starts at --vus and goes up.");
 }
 
 /** Like `nextRate` for whole numbers. What a step has served says nothing about the users that would pass. */

@@ -2,7 +2,7 @@
 
 import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { warn } from "../warnings.ts";
 import type { KubeObject } from "./objects.ts";
@@ -13,7 +13,7 @@ export async function checkClaim(kubectl: Kubectl, name: string, io: Io): Promis
   const claim = await kubectl.get<KubeObject>("persistentvolumeclaim", name).catch((error: unknown) => {
     if (!(error instanceof KubectlError && error.reason.includes("(NotFound)"))) throw error;
     const hint = `Nothing was changed. Make the namespace and a ReadWriteMany claim first, until this lists it: ${kubectlText(place, "get pvc")}`;
-    throw new LoadswarmError("USAGE", `${placeText(place)} has no PersistentVolumeClaim ${name}`, hint);
+    throw usageError(`${placeText(place)} has no PersistentVolumeClaim ${name}`, hint);
   });
   if (!claim["spec"].accessModes.includes("ReadWriteMany"))
     warn(`the claim ${name} is not ReadWriteMany, so only the agents of one node can mount it`, io);

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { OPERATOR_SECRET, operatorKeyIn } from "../../client/kubernetes/operator-key.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { newOperator, operatorOf } from "../../wire/permit.ts";
 import { newSwarmKey } from "../swarm-key.ts";
 import type { KubeObject } from "./objects.ts";
@@ -36,11 +36,11 @@ export async function sharedKeys(source: Kubectl, here: Place, existing: readonl
     const key: string | undefined = theirs?.["data"]?.[field];
     if (!key) {
       const hint = `Nothing was changed. Start that site first: ${loadswarmText(source.place, "up")}`;
-      throw new LoadswarmError("USAGE", `--keys-from finds no Secret ${name} with ${field} in ${place}`, hint);
+      throw usageError(`--keys-from finds no Secret ${name} with ${field} in ${place}`, hint);
     }
     if ((secretIn(existing, name)?.["data"]?.[field] ?? key) === key) return key;
     const hint = `Nothing was changed. Agents are using that key, so remove them first: ${loadswarmText(here, "down")}`;
-    throw new LoadswarmError("USAGE", `this swarm already has another ${field} than ${place}`, hint);
+    throw usageError(`this swarm already has another ${field} than ${place}`, hint);
   };
   return { swarm: await read(SWARM_KEY, "swarm.key"), operator: await read(OPERATOR_SECRET, "operator.key") };
 }

@@ -2,7 +2,7 @@
 
 import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { isMadeByUp, type KubeObject, nameOf } from "./objects.ts";
 
 /** `up` makes objects of these resources. Each has its API group after the first dot. */
@@ -75,7 +75,7 @@ export async function send(kubectl: Kubectl, args: readonly string[], items: rea
   } catch (error) {
     if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
     const hint = `Mend that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`;
-    throw new LoadswarmError("CONFIG_INVALID", `the cluster refuses an object: ${error.reason}`, hint, error);
+    throw invalidConfig(`the cluster refuses an object: ${error.reason}`, hint, error);
   }
 }
 

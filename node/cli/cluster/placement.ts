@@ -1,6 +1,6 @@
 // Checks and applies the settings that choose the nodes of the agents.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Fields } from "./objects.ts";
 
@@ -39,7 +39,7 @@ function tolerationOf(text: string): Fields {
   if (key !== undefined)
     return value === undefined ? { key, operator: "Exists", effect } : { key, operator: "Equal", value, effect };
   const hint = "Write it as the taint is written, with NoSchedule, PreferNoSchedule or NoExecute: spot=true:NoSchedule";
-  throw new LoadswarmError("USAGE", `--toleration ${JSON.stringify(text)} is not KEY[=VALUE]:EFFECT`, hint);
+  throw usageError(`--toleration ${JSON.stringify(text)} is not KEY[=VALUE]:EFFECT`, hint);
 }
 
 function selectorOf(labels: readonly string[]): Record<string, string> {
@@ -48,10 +48,10 @@ function selectorOf(labels: readonly string[]): Record<string, string> {
     const [, key, value = ""] = LABEL.exec(text) ?? [];
     if (key === undefined) {
       const message = `--node-selector ${JSON.stringify(text)} is not KEY=VALUE`;
-      throw new LoadswarmError("USAGE", message, "Give a label of the nodes, such as agentpool=load.");
+      throw usageError(message, "Give a label of the nodes, such as agentpool=load.");
     }
     if (selector.getOrInsert(key, value) !== value)
-      throw new LoadswarmError("USAGE", `--node-selector has two values for ${key}`, "A node must have all labels.");
+      throw usageError(`--node-selector has two values for ${key}`, "A node must have all labels.");
   }
   return Object.fromEntries(selector);
 }

@@ -2,7 +2,7 @@
 
 import { placeText } from "../../client/kubernetes/failures.ts";
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { checkRights } from "./namespace.ts";
 import { isMadeByUp, type KubeObject, manifest } from "./objects.ts";
 import type { Site } from "./sites.ts";
@@ -32,7 +32,7 @@ export async function relabelled(
     if (!isTooStrict) return [];
     const message = `--mesh node needs a host port, which the Pod Security level ${level} of ${placeText(kubectl.place)} forbids`;
     const hint = `Use --mesh pod or outbound, or ask for the label ${ENFORCE}=privileged. Nothing was changed.`;
-    throw new LoadswarmError("USAGE", message, hint);
+    throw usageError(message, hint);
   }
   const givesUpHostPort = before.mesh === "node" && site.mesh !== "node";
   if (!isTooStrict && !givesUpHostPort) return [];

@@ -1,6 +1,6 @@
 // Checks the schedule and the time zone of a CronJob, in the syntax that Kubernetes takes.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 
 const FIELDS = [
   { name: "minute", min: 0, max: 59, words: "" },
@@ -16,7 +16,7 @@ export function checkSchedule(schedule: string): void {
   const problem = MACRO.test(schedule) ? null : problemIn(schedule.trim().split(/\s+/));
   if (problem === null) return;
   const hint = "Give minute, hour, day, month and weekday in quotes, as in '30 3 * * 1-5', or a word such as @daily.";
-  throw new LoadswarmError("USAGE", `--schedule ${JSON.stringify(schedule)} ${problem}`, hint);
+  throw usageError(`--schedule ${JSON.stringify(schedule)} ${problem}`, hint);
 }
 
 /** @throws LoadswarmError USAGE */
@@ -26,7 +26,7 @@ export function checkTimeZone(zone: string): void {
   const isMisspelt = known !== zone && known?.toLowerCase() === zone.toLowerCase();
   if (known !== null && !isMisspelt && /^(UTC|[A-Z]\w+(\/[A-Z][\w+-]*){1,2})$/.test(zone)) return;
   const hint = isMisspelt ? `Write it as ${known}.` : "Give a name of the tz database, such as Europe/Berlin or UTC.";
-  throw new LoadswarmError("USAGE", `--time-zone ${JSON.stringify(zone)} is not a time zone`, hint);
+  throw usageError(`--time-zone ${JSON.stringify(zone)} is not a time zone`, hint);
 }
 
 function knownZone(timeZone: string): string | null {

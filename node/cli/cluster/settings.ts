@@ -4,7 +4,7 @@ import { checkAllowEntry } from "../../agent/config/config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
 import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
@@ -69,19 +69,11 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
   const { image, agents, daemonset, cpu, memory } = values;
   const { "allow-target": allowTargets, "remote-write-url": remoteWriteUrl, "pull-secret": pullSecret } = values;
   if ([agents !== null, daemonset, values.for !== null].filter(Boolean).length > 1)
-    throw new LoadswarmError(
-      "USAGE",
-      "--agents, --daemonset and --for each decide the number of agents",
-      "Give one of them.",
-    );
+    throw usageError("--agents, --daemonset and --for each decide the number of agents", "Give one of them.");
   if (agents !== null && agents > MAX_AGENTS)
-    throw new LoadswarmError("USAGE", `--agents is above ${MAX_AGENTS}`, "Give fewer agents more cores with --cpu.");
+    throw usageError(`--agents is above ${MAX_AGENTS}`, "Give fewer agents more cores with --cpu.");
   if (memory !== null && memory < MIN_MEMORY_MIB * 2 ** 20)
-    throw new LoadswarmError(
-      "USAGE",
-      `--memory is below ${MIN_MEMORY_MIB}MiB`,
-      "Give it with its unit, as in --memory 1GiB.",
-    );
+    throw usageError(`--memory is below ${MIN_MEMORY_MIB}MiB`, "Give it with its unit, as in --memory 1GiB.");
   for (const entry of allowTargets ?? []) checkAllowEntry(entry);
   if (remoteWriteUrl) {
     const login = "for a receiver that needs a login, install the chart: see docs/kubernetes.md";
@@ -133,7 +125,7 @@ function millicoresOf(text: string): number {
   const millicores = Math.round(Number(amount) * (isMilli ? 1 : 1000));
   if (millicores >= 1 && millicores <= 1_024_000) return millicores;
   const message = `--cpu ${JSON.stringify(text)} is not a number of cores from 1m to 1024`;
-  throw new LoadswarmError("USAGE", message, "Write it as 2, 0.25 or 250m.");
+  throw usageError(message, "Write it as 2, 0.25 or 250m.");
 }
 
 type Program = (typeof PROGRAMS)[number];
@@ -153,7 +145,7 @@ export function imageOf(settings: Settings): string {
   const [name = "image", other] = programsOf(settings).map(({ imageFlag }) => imageFlag.name);
   if (other !== undefined) {
     const hint = `Give --image one that has both, or turn one off, as in --${name}=false.`;
-    throw new LoadswarmError("USAGE", `no image of loadswarm serves both --${name} and --${other}`, hint);
+    throw usageError(`no image of loadswarm serves both --${name} and --${other}`, hint);
   }
   return `${manifest("chart/values.yaml")[name].repository}:${ownVersion()}`;
 }
@@ -181,7 +173,7 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
     const hint = `See which limit it reaches: ${estimate}`;
-    throw new LoadswarmError("USAGE", `${file} fits no swarm of agents with --cpu ${cores}`, hint);
+    throw usageError(`${file} fits no swarm of agents with --cpu ${cores}`, hint);
   }
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
   const remedy = `up does not take these flags; add them to "${estimate}", and give its result with --agents and --memory`;

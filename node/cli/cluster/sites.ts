@@ -1,7 +1,7 @@
 // Checks and applies the settings with which the agents of a cluster form one swarm with those of other sites.
 
 import { isIP } from "node:net";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { hostPortText, parseHostPort } from "../../mesh/discovery.ts";
 import { didYouMean } from "../../plan/syntax/suggest.ts";
 import type { Invocation } from "../invocation.ts";
@@ -37,13 +37,9 @@ export function givenSite({
 }: Invocation<"up">["values"]): Partial<Site> {
   const mesh = MODES.find((each) => each === mode);
   if (mode !== null && mesh === undefined)
-    throw new LoadswarmError(
-      "USAGE",
-      `--mesh ${JSON.stringify(mode)} is unknown${didYouMean(mode, MODES)}`,
-      MODES_HINT,
-    );
+    throw usageError(`--mesh ${JSON.stringify(mode)} is unknown${didYouMean(mode, MODES)}`, MODES_HINT);
   if (zone !== null && zone.length > MAX_ZONE_LENGTH)
-    throw new LoadswarmError("USAGE", `--zone has ${zone.length} characters`, `Use at most ${MAX_ZONE_LENGTH}.`);
+    throw usageError(`--zone has ${zone.length} characters`, `Use at most ${MAX_ZONE_LENGTH}.`);
   for (const address of join ?? []) parseHostPort(address, "--join");
   for (const block of meshFrom ?? []) checkBlock(block);
   return {
@@ -58,21 +54,17 @@ function checkBlock(block: string): void {
   const [, address = "", bits] = /^([^%]+)\/(0|[1-9]\d*)$/.exec(block) ?? [];
   if (isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128)) return;
   const hint = "Write it as 10.1.0.0/16, or as 203.0.113.7/32 for one address.";
-  throw new LoadswarmError("USAGE", `--mesh-from ${JSON.stringify(block)} is not a CIDR block`, hint);
+  throw usageError(`--mesh-from ${JSON.stringify(block)} is not a CIDR block`, hint);
 }
 
 /** Checks that the new settings fit those that the cluster has kept. @throws LoadswarmError USAGE */
 export function checkSite(site: Site): void {
   if (site.mesh === "closed" && site.join.length > 0)
-    throw new LoadswarmError(
-      "USAGE",
-      "--join needs a mesh that is not closed",
-      `${MODES_HINT} --join '' joins no site.`,
-    );
+    throw usageError("--join needs a mesh that is not closed", `${MODES_HINT} --join '' joins no site.`);
   if (site.mesh === "outbound" && site.join.length === 0)
-    throw new LoadswarmError("USAGE", "--mesh outbound needs --join", "Give the addresses of agents at another site.");
+    throw usageError("--mesh outbound needs --join", "Give the addresses of agents at another site.");
   if (!isExposed(site) && site.meshFrom.length > 0)
-    throw new LoadswarmError("USAGE", "--mesh-from needs --mesh pod or node", "Give one of them, or --mesh-from ''.");
+    throw usageError("--mesh-from needs --mesh pod or node", "Give one of them, or --mesh-from ''.");
 }
 
 export function meshPolicies(site: Site): KubeObject[] {

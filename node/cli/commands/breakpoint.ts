@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { readKeyFile } from "../../client/permit.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
@@ -46,7 +46,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const { values, io } = invocation;
   const [source] = invocation.positionals as [string];
   if (values["max-rate"] < values.rate)
-    throw new LoadswarmError("USAGE", "--max-rate is below --rate", "The search starts at --rate and goes up.");
+    throw usageError("--max-rate is below --rate", "The search starts at --rate and goes up.");
   const { to } = values;
   const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io)) };
   const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null }, io);
@@ -57,7 +57,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   );
   checkFiles(files, [source, ...loaded.files, ...inputFiles(values)], io);
   const onStdout = files.filter(({ file }) => standardStream(file, io) === io.stdout).length;
-  if (onStdout > 1) throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give --html a file.");
+  if (onStdout > 1) throw usageError("only one output can go to stdout", "Give --html a file.");
   const text = onStdout === 0 ? io.stdout : io.stderr;
   const steps: Step[] = [];
   let code: number = EXIT.interrupted;

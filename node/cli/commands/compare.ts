@@ -1,7 +1,7 @@
 // `loadswarm compare` shows the differences between two runs and whether each one exceeds noise, or the trend of more.
 
 import type { FailoverClient } from "../../client/failover.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable, printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -90,14 +90,10 @@ function assertComparable({ run, requests, series, partial }: Summary, hasLimit:
     throw new LoadswarmError("UNREACHABLE", message, "Repeat the run, or leave out --max-worse.");
   }
   if (requests.total === 0)
-    throw new LoadswarmError(
-      "USAGE",
-      `run ${run} has no requests to compare`,
-      "See its results: loadswarm report RUN|FILE",
-    );
+    throw usageError(`run ${run} has no requests to compare`, "See its results: loadswarm report RUN|FILE");
   if (!hasLimit || series.length >= MIN_INTERVALS) return;
   const hint = `Run for at least ${MIN_INTERVALS} s, or leave out --max-worse.`;
-  throw new LoadswarmError("USAGE", `run ${run} is too short to distinguish a change from noise`, hint);
+  throw usageError(`run ${run} is too short to distinguish a change from noise`, hint);
 }
 
 /** Returns true if a change is a regression beyond both noise and the limit. A rise from zero exceeds every limit. */

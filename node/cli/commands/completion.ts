@@ -1,6 +1,6 @@
 // `loadswarm completion` prints a script with which a shell completes commands, options and file names.
 
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { COMMON } from "../args/common-options.ts";
@@ -16,8 +16,7 @@ const SCRIPTS = new Map([
 
 export async function command({ positionals: [shell = ""], io }: Invocation<"completion">): Promise<number> {
   const script = SCRIPTS.get(shell);
-  if (script === undefined)
-    throw new LoadswarmError("USAGE", `there is no completion for ${shell}`, "Choose bash, zsh or fish.");
+  if (script === undefined) throw usageError(`there is no completion for ${shell}`, "Choose bash, zsh or fish.");
   io.stdout.write(script());
   return EXIT.pass;
 }

@@ -2,7 +2,7 @@
 
 import { basename, extname } from "node:path";
 import { limited } from "../../common/diagnostic.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { convertCurl, convertCurlText, isCurlText } from "../../loader/convert/curl.ts";
 import { convertHar, isHarText } from "../../loader/convert/har.ts";
 import { plainName, planText } from "../../loader/convert/plan-text.ts";
@@ -50,7 +50,7 @@ export async function command({ values, positionals, io }: Invocation<"convert">
 }
 
 function onlyFor(option: string, kind: string): LoadswarmError {
-  return new LoadswarmError("USAGE", `--${option} is only for ${kind}`, "Leave the flag out.");
+  return usageError(`--${option} is only for ${kind}`, "Leave the flag out.");
 }
 
 function print({ plan, notes }: Conversion, io: Invocation<"convert">["io"]): number {

@@ -2,7 +2,7 @@
 
 import { checkConfig } from "../../agent/config/config.ts";
 import { SecretsDirectory } from "../../agent/runs/secrets.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { GuardPolicy } from "../../engine/base/guard.ts";
 import { Job } from "../../engine/sandbox/job.ts";
 import { filesOf } from "../../loader/files/plan-files.ts";
@@ -64,7 +64,7 @@ function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readon
   if (unknown === undefined) return scenarios.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
   const near = nearest(unknown, names);
   const hint = near === null ? `Its scenarios are: ${names.join(", ")}.` : `Did you mean --scenario ${near}?`;
-  throw new LoadswarmError("USAGE", `the plan has no scenario ${unknown}`, hint);
+  throw usageError(`the plan has no scenario ${unknown}`, hint);
 }
 
 /** Returns the guard that a solo agent would have, so that `debug` allows exactly what `run` does. */

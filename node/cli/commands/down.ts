@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { FailoverClient } from "../../client/failover.ts";
 import { kubectlText, loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { activeRuns, stopRuns } from "../cluster/active-runs.ts";
@@ -42,13 +42,13 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
       return finish(`${place} holds nothing that up has made`);
     const hint =
       "Remove them as they were installed, with `helm uninstall` or `kubectl delete -k`. Nothing was changed.";
-    throw new LoadswarmError("USAGE", `the agents in ${place} were not made by up`, hint);
+    throw usageError(`the agents in ${place} were not made by up`, hint);
   }
   const client = swarmClient(kubectl, io);
   const [active] = values.force ? [] : await activeRuns(client, own);
   if (active !== undefined) {
     const hint = `Wait for its end, stop it with \`${loadswarmText(kubectl.place, "stop --all")}\`, or give --force.`;
-    throw new LoadswarmError("USAGE", `run ${active.run} is ${active.state} in ${place}`, hint);
+    throw usageError(`run ${active.run} is ${active.state} in ${place}`, hint);
   }
 
   const left = [`parts of the swarm may be left in ${place}`, `Remove them: ${loadswarmText(kubectl.place, "down")}`];

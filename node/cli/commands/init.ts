@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { printable } from "../../common/printable.ts";
 import { isScriptFile } from "../../common/script-file.ts";
@@ -16,14 +16,10 @@ export async function command({ values, positionals, io }: Invocation<"init">): 
   const [file = "plan.yaml"] = positionals;
   const isScript = isScriptFile(file);
   if (!isScript && !/\.ya?ml$/i.test(file))
-    throw new LoadswarmError("USAGE", `${file} is not the name of a plan or script`, "End it in .yaml, .js or .ts.");
+    throw usageError(`${file} is not the name of a plan or script`, "End it in .yaml, .js or .ts.");
   checkTarget(values.target);
   if (!isHttpTarget(values.target))
-    throw new LoadswarmError(
-      "USAGE",
-      "init needs an http or https target",
-      "The folder examples/ has other protocols.",
-    );
+    throw usageError("init needs an http or https target", "The folder examples/ has other protocols.");
   const target = JSON.stringify(values.target.replace(/\/$/, ""));
   const name =
     basename(file)
@@ -35,7 +31,7 @@ export async function command({ values, positionals, io }: Invocation<"init">): 
   } catch (error) {
     const reason =
       (error as NodeJS.ErrnoException).code === "EEXIST" ? "it exists already" : fileReason(error, "write");
-    throw new LoadswarmError("USAGE", `cannot write ${file}: ${reason}`, "Give another name.", error);
+    throw usageError(`cannot write ${file}: ${reason}`, "Give another name.", error);
   }
   io.stdout.write(`${printable(`wrote ${file}; try it with: loadswarm debug ${file}`)}\n`);
   return EXIT.pass;

@@ -4,7 +4,7 @@ import { commandText } from "../../client/command-text.ts";
 import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
@@ -74,16 +74,16 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
 }
 
 function checkFlags(source: string, values: Values, io: Io): void {
-  if (source === "-") throw new LoadswarmError("USAGE", "a Job cannot read its test from stdin", "Give a file.");
+  if (source === "-") throw usageError("a Job cannot read its test from stdin", "Give a file.");
   if (values.schedule !== null) checkSchedule(values.schedule);
   if (values["time-zone"] !== null) {
     checkTimeZone(values["time-zone"]);
     if (values.schedule === null)
-      throw new LoadswarmError("USAGE", "--time-zone needs --schedule", "Leave it out for a Job that runs at once.");
+      throw usageError("--time-zone needs --schedule", "Leave it out for a Job that runs at once.");
   }
   if (values.name !== null) checkObjectName("--name", values.name, MAX_NAME_LENGTH);
   if (OF_THE_SWARM.test(values.name ?? ""))
-    throw new LoadswarmError("USAGE", `--name ${values.name} is that of the agents' ConfigMap`, "Choose another.");
+    throw usageError(`--name ${values.name} is that of the agents' ConfigMap`, "Choose another.");
   if (values.image !== null) checkImage(values.image);
   for (const secret of values["env-from"]) checkObjectName("--env-from", secret);
   const outputs = (["json", "junit", "html", "csv", "markdown", "summary-export"] as const).filter(
@@ -93,7 +93,7 @@ function checkFlags(source: string, values: Values, io: Io): void {
   if (lost !== undefined) {
     const report = commandText("report", { to: values.to, context: values["kube-context"] }, "--html FILE");
     const hint = `Give - for the Job's log, or write the file afterwards: ${report}`;
-    throw new LoadswarmError("USAGE", `the file of --${lost} would vanish with the Job's pod`, hint);
+    throw usageError(`the file of --${lost} would vanish with the Job's pod`, hint);
   }
   checkOutputs(values, [], io);
 }
@@ -166,5 +166,5 @@ async function likeAgents(open: () => Promise<Kubectl>): Promise<Pick<Job, "imag
     newest === undefined
       ? `Start them: ${loadswarmText(kubectl.place, "up")}`
       : "The chart makes it with its value api.enabled. “Tests as Jobs” in docs/kubernetes.md has the commands.";
-  throw new LoadswarmError("USAGE", `${placeText(kubectl.place)} ${problem}`, hint);
+  throw usageError(`${placeText(kubectl.place)} ${problem}`, hint);
 }

@@ -2,7 +2,7 @@
 // plans.
 
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
@@ -59,8 +59,7 @@ export async function command({ values, io }: Invocation<"keygen">): Promise<num
     writeNew(values.out, key);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EEXIST") {
-      throw new LoadswarmError(
-        "USAGE",
+      throw usageError(
         `${values.out} already exists and will not be overwritten`,
         "Choose another name, or remove it first.",
         error,

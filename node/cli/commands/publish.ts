@@ -3,7 +3,7 @@
 import { fetchMembers } from "../../client/client.ts";
 import { commandText } from "../../client/command-text.ts";
 import { readKeyFile } from "../../client/permit.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
@@ -44,8 +44,7 @@ export async function command(
       ) ||
       (values.json !== null && values.json !== "-")
     ) {
-      throw new LoadswarmError(
-        "USAGE",
+      throw usageError(
         "--detach returns before there is a summary to write",
         `Write it later: ${commandText("watch RUN", clientOf(values, io).address, "--json FILE")}`,
       );
@@ -98,16 +97,15 @@ async function zonesOfSwarm(values: Invocation<"publish">["values"], io: Io): Pr
 }
 
 function checkDetached(values: Invocation<"publish">["values"]): void {
-  if (values.out.length > 0)
-    throw new LoadswarmError("USAGE", "--out cannot be used with --detach", "Follow the run to write it.");
+  if (values.out.length > 0) throw usageError("--out cannot be used with --detach", "Follow the run to write it.");
   if (values.baseline.length > 0 || values["max-worse"] !== null)
-    throw new LoadswarmError("USAGE", "--detach returns before there is a run to compare", "Follow the run instead.");
+    throw usageError("--detach returns before there is a run to compare", "Follow the run instead.");
 }
 
 function checkKey(key: string | null): void {
   if (key !== null && !IS_KEY.test(key)) {
     const message = `--key ${JSON.stringify(key)} cannot be sent in an HTTP header`;
-    throw new LoadswarmError("USAGE", message, "Use only printable ASCII characters, with no space at either end.");
+    throw usageError(message, "Use only printable ASCII characters, with no space at either end.");
   }
 }
 

@@ -1,7 +1,7 @@
 // `loadswarm scale` changes the rate or the users of an active run.
 
 import { runPath, VERSION_HINT } from "../../client/client.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -13,15 +13,11 @@ export async function command({ values, positionals, io }: Invocation<"scale">):
   const [name, other] = given.length > 1 && io.env["LOADSWARM_FACTOR"] ? given.slice(1) : given;
   if (name === undefined || other !== undefined) {
     const hint = "--factor 2 doubles the planned load, 1 restores it, and 0 pauses the run.";
-    throw new LoadswarmError("USAGE", "scale needs --factor F, --vus N or --rate R, and only one of them", hint);
+    throw usageError("scale needs --factor F, --vus N or --rate R, and only one of them", hint);
   }
   const spawnRate = values["spawn-rate"];
   if (spawnRate !== null && name !== "vus")
-    throw new LoadswarmError(
-      "USAGE",
-      "--spawn-rate needs --vus",
-      "--vus 100 --spawn-rate 5 ramps to 100 VUs and holds them.",
-    );
+    throw usageError("--spawn-rate needs --vus", "--vus 100 --spawn-rate 5 ramps to 100 VUs and holds them.");
   const response = await clientOf(values, io).call({
     method: "PATCH",
     path: runPath(run),

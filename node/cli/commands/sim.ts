@@ -1,6 +1,6 @@
 // `loadswarm sim` injects faults into a simulated swarm that runs the real core in virtual time, on one CPU core.
 
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
@@ -19,7 +19,7 @@ export async function command({ values, io }: Invocation<"sim">): Promise<number
   checkFiles(pages, inputFiles(values), io);
   const isPageOnStdout = pages.some(({ file }) => standardStream(file, io) === io.stdout);
   if (isPageOnStdout && values.json) {
-    throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give --html a file of its own.");
+    throw usageError("only one output can go to stdout", "Give --html a file of its own.");
   }
   const simulation = simulate({ scenario: values.scenario, agents: values.agents, seed: values.seed, without });
   const text = values.json ? `${JSON.stringify(simulation.json)}\n` : simulation.text;
@@ -31,5 +31,5 @@ export async function command({ values, io }: Invocation<"sim">): Promise<number
 function faultNumber(text: string): number {
   const number = Number(text);
   if (Number.isInteger(number) && number > 0) return number;
-  throw new LoadswarmError("USAGE", `--without: ${text} is not the number of a fault`, "For example: --without 2,3");
+  throw usageError(`--without: ${text} is not the number of a fault`, "For example: --without 2,3");
 }

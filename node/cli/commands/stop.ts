@@ -1,7 +1,7 @@
 // `loadswarm stop` stops one run, or all runs, on every agent.
 
 import { runPath, VERSION_HINT } from "../../client/client.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -9,7 +9,7 @@ import type { Invocation } from "../invocation.ts";
 export async function command({ values, positionals, io }: Invocation<"stop">): Promise<number> {
   const [run] = positionals;
   if ((run === undefined) !== values.all) {
-    throw new LoadswarmError("USAGE", "stop needs either a run or --all", "See the runs: loadswarm status");
+    throw usageError("stop needs either a run or --all", "See the runs: loadswarm status");
   }
   const path = run === undefined ? "/api/v1/stop" : `${runPath(run)}/stop`;
   const response = await clientOf(values, io).call({ method: "POST", path });

@@ -3,17 +3,13 @@
 import { parseAddress, redisFromEnv, type RedisOptions } from "../../../examples/target/options.ts";
 import { RedisAuthError } from "../../../examples/target/redis.ts";
 import { startTarget } from "../../../examples/target/target.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, invalidConfig, usageError } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, io }: Invocation<"target">): Promise<number> {
   const address = parseAddress(values.listen);
   if (address === null) {
-    throw new LoadswarmError(
-      "USAGE",
-      `--listen: "${values.listen}" is not HOST:PORT`,
-      "For example: --listen 127.0.0.1:8080",
-    );
+    throw usageError(`--listen: "${values.listen}" is not HOST:PORT`, "For example: --listen 127.0.0.1:8080");
   }
   const redis = redisOf(io.env);
   const interrupted = Promise.withResolvers<void>();
@@ -30,7 +26,7 @@ export async function command({ values, io }: Invocation<"target">): Promise<num
     undo();
     if (error instanceof RedisAuthError) {
       const hint = "Set REDIS_PASSWORD to the server's password, or unset it if the server has none.";
-      throw new LoadswarmError("CONFIG_INVALID", error.message, hint, error);
+      throw invalidConfig(error.message, hint, error);
     }
     if (error.code !== "EADDRINUSE" && error.code !== "EADDRNOTAVAIL" && error.code !== "EACCES") throw error;
     const hint = "Choose another address with --listen, --sink-port or --grpc-port. Port 0 picks a free port.";
@@ -51,6 +47,6 @@ function redisOf(env: Parameters<typeof redisFromEnv>[0]): RedisOptions | null {
     return redisFromEnv(env);
   } catch (cause) {
     const hint = "For example: REDIS_PORT=6380 REDIS_SSL=true";
-    throw new LoadswarmError("CONFIG_INVALID", (cause as Error).message, hint, cause);
+    throw invalidConfig((cause as Error).message, hint, cause);
   }
 }

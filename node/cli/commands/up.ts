@@ -3,7 +3,7 @@
 import { shellWord } from "../../client/command-text.ts";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import { activeRuns } from "../cluster/active-runs.ts";
@@ -50,7 +50,7 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const { place } = kubectl;
   const found = await readNamespace(kubectl);
   if (found?.metadata["deletionTimestamp"] !== undefined)
-    throw new LoadswarmError("USAGE", `${placeText(place)} is being deleted`, "Wait until it is gone.");
+    throw usageError(`${placeText(place)} is being deleted`, "Wait until it is gone.");
   await checkRights(kubectl, found === null ? [["create", "namespaces"], ...RIGHTS] : RIGHTS);
   const existing = found === null ? [] : await list(kubectl, [...RESOURCES, "pods"]);
   const own = existing.filter(isMadeByUp);
@@ -121,7 +121,7 @@ async function checkRuns(kubectl: Kubectl, change: Change, io: Io): Promise<void
   if (active === undefined) return;
   const stop = loadswarmText(kubectl.place, "stop --all");
   const hint = `Nothing was changed. Wait for the run's end, stop it with \`${stop}\`, or give --force.`;
-  throw new LoadswarmError("USAGE", `run ${active.run} is ${active.state}, and ${harm}`, hint);
+  throw usageError(`run ${active.run} is ${active.state}, and ${harm}`, hint);
 }
 
 async function keysOf(
@@ -138,7 +138,7 @@ async function keysOf(
     );
   if (join.length === 0 || secretIn(own, SWARM_KEY) !== undefined) return keysBeside(own);
   const hint = "Copy the keys of the other cluster with --keys-from CONTEXT. Nothing was changed.";
-  throw new LoadswarmError("USAGE", "agents with a new swarm key cannot join another site", hint);
+  throw usageError("agents with a new swarm key cannot join another site", hint);
 }
 
 function storedIn(own: readonly KubeObject[]): Partial<Settings> {
@@ -163,7 +163,7 @@ async function settingsOf(
   const isDaemonSet = given.isDaemonSet ?? before.isDaemonSet ?? false;
   if (isDaemonSet !== (before.isDaemonSet ?? isDaemonSet)) {
     const message = `the swarm is ${isDaemonSet ? "a Deployment" : "a DaemonSet"}, and up cannot change that`;
-    throw new LoadswarmError("USAGE", message, `Remove it first: ${loadswarmText(place, "down")}`);
+    throw usageError(message, `Remove it first: ${loadswarmText(place, "down")}`);
   }
   const live: number | undefined = own.find(({ kind }) => kind === "Deployment")?.["spec"].replicas;
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
@@ -185,7 +185,7 @@ function checkOthers({ place }: Kubectl, existing: readonly KubeObject[], wanted
   const release = inTheWay.map(({ metadata }) => metadata.annotations?.["meta.helm.sh/release-name"]).find(Boolean);
   const what = release === undefined ? `${someOf(inTheWay)}, which up did not make` : `the Helm release ${release}`;
   const hint = "Give the swarm a namespace of its own, which up makes. Nothing was changed.";
-  throw new LoadswarmError("USAGE", `${placeText(place)} holds ${what}`, hint);
+  throw usageError(`${placeText(place)} holds ${what}`, hint);
 }
 
 function described(settings: Settings): string {

@@ -2,7 +2,7 @@
 
 import { fetchRuns, fetchSummary } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { Baseline, Summary } from "../../core/summary-type.ts";
 import { loadText } from "../../plan/schedule/load-text.ts";
@@ -62,8 +62,7 @@ export async function baselineFiles({
   "max-worse": maxWorse = null,
 }: BaselineOptions): Promise<string[]> {
   if (baseline.length > 0 || maxWorse !== null) checkNames(baseline);
-  if (baseline.includes("-"))
-    throw new LoadswarmError("USAGE", "a Job cannot read a baseline from stdin", "Give a file.");
+  if (baseline.includes("-")) throw usageError("a Job cannot read a baseline from stdin", "Give a file.");
   const files = baseline.filter((name) => name !== LAST && isFile(name));
   for (const file of files) await namedRun(file, undefined);
   return files;
@@ -71,10 +70,10 @@ export async function baselineFiles({
 
 function checkNames(names: readonly string[]): void {
   const hint = "Give --baseline last, or --baseline once for each run or file.";
-  if (names.length === 0) throw new LoadswarmError("USAGE", "--max-worse needs --baseline", hint);
-  if (names.some((name) => name.trim() === "")) throw new LoadswarmError("USAGE", "--baseline is empty", hint);
+  if (names.length === 0) throw usageError("--max-worse needs --baseline", hint);
+  if (names.some((name) => name.trim() === "")) throw usageError("--baseline is empty", hint);
   if (names.length > 1 && names.includes(LAST))
-    throw new LoadswarmError("USAGE", "--baseline last cannot be combined with other baselines", hint);
+    throw usageError("--baseline last cannot be combined with other baselines", hint);
 }
 
 async function namedRuns(names: readonly string[], { plan, client }: BaselineOptions): Promise<Summary[]> {
@@ -88,7 +87,7 @@ async function namedRuns(names: readonly string[], { plan, client }: BaselineOpt
   });
   if (!problems.includes(null)) {
     const hint = "Give a run that had the load of this test and a generator with spare capacity.";
-    throw new LoadswarmError("USAGE", `no baseline can be compared with this test: ${names[0]} ${problems[0]}`, hint);
+    throw usageError(`no baseline can be compared with this test: ${names[0]} ${problems[0]}`, hint);
   }
   // A run that counted twice would make the spread look smaller.
   return [...new Map(all.map((one) => [JSON.stringify([one.run, one.metrics, one.steps]), one])).values()];
@@ -101,11 +100,7 @@ async function namedRun(name: string, client: FailoverClient | undefined): Promi
     throw new LoadswarmError("SUMMARY_INVALID", `cannot read the baseline ${name}: there is no such file`, hint);
   });
   if (summary.requests.total > 0) return summary;
-  throw new LoadswarmError(
-    "USAGE",
-    `the baseline ${name} has no requests`,
-    `See its results: loadswarm report ${name}`,
-  );
+  throw usageError(`the baseline ${name} has no requests`, `See its results: loadswarm report ${name}`);
 }
 
 /** Returns the finished runs of the same test that began before this one, the oldest first. */

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -27,7 +27,7 @@ export class LocalRuns {
       checkWritable(destinationOf(join(this.#root, "run.json")));
     } catch (error) {
       const message = `--baseline last cannot keep runs in the state directory: ${fileReason(error, "write")}`;
-      throw new LoadswarmError("USAGE", message, "Set LOADSWARM_STATE_DIR to a folder that you can write.", error);
+      throw usageError(message, "Set LOADSWARM_STATE_DIR to a folder that you can write.", error);
     }
   }
 

@@ -1,6 +1,6 @@
 // Reads the token with which a command identifies itself to an agent's API.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { readText } from "../../loader/files/plan-file.ts";
 import { warn } from "../warnings.ts";
@@ -25,7 +25,7 @@ export function tokenOf(
   const words = lines[0]?.trim().split(/\s+/) ?? [];
   const token = words[words.length > 1 ? 1 : 0] ?? "";
   if (lines.length !== 1 || !/^[!-~]+$/.test(token))
-    throw new LoadswarmError("CONFIG_INVALID", `${file ?? "LOADSWARM_TOKEN"} does not hold exactly one token`, HINT);
+    throw invalidConfig(`${file ?? "LOADSWARM_TOKEN"} does not hold exactly one token`, HINT);
   const exposed = to.find((origin) => /^http:\/\/(?!(127\.[\d.]+|localhost|\[::1\])(:|$))/.test(origin));
   if (exposed !== undefined) warn(`the token is sent to ${exposed} without encryption; use https://`, io);
   return token;

@@ -1,6 +1,6 @@
 // Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
 
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
 import type { MAX_FILES_SIZE } from "../../loader/options/source-options.ts";
@@ -81,7 +81,7 @@ export async function withLocalSwarm(
 function checkZones({ localZones: zones, agents }: LocalValues, io: Io): void {
   if (zones.length > agents) {
     const hint = `Run it on a swarm with --to, or try it on this machine with --agents ${zones.length}.`;
-    throw new LoadswarmError("USAGE", `the test needs an agent in each of the zones ${zones.join(", ")}`, hint);
+    throw usageError(`the test needs an agent in each of the zones ${zones.join(", ")}`, hint);
   }
   if (zones.length > 0) warn(`agents on this machine stand in for the zones: ${zones.join(", ")}`, io);
 }

@@ -2,7 +2,7 @@
 // others.
 
 import { type BigIntStats, fstatSync, statSync } from "node:fs";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import { decodeText } from "../../common/text-encoding.ts";
@@ -48,14 +48,14 @@ export function checkFiles(outputs: readonly OutputFile[], inputs: readonly stri
       const victim = overwritten(destination, inputs, earlier);
       if (victim !== null) {
         const message = `${output.flag} ${output.file} would overwrite ${victim}`;
-        throw new LoadswarmError("USAGE", message, `Give ${output.flag} a file of its own.`);
+        throw usageError(message, `Give ${output.flag} a file of its own.`);
       }
       checkWritable(destination);
       earlier.push({ ...output, ...destination });
     } catch (error) {
       if (error instanceof LoadswarmError) throw error;
       const hint = `Give another file; ${output.flag} ${output.toStdout ?? "-"} prints to stdout instead.`;
-      throw new LoadswarmError("USAGE", cannotWrite(output.file, error), hint, error);
+      throw usageError(cannotWrite(output.file, error), hint, error);
     }
   }
 }

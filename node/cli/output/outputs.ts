@@ -1,6 +1,6 @@
 // Writes a run's summary as text, and optionally as JSON, JUnit XML, HTML, CSV or Markdown to files or stdout.
 
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -58,7 +58,7 @@ function requested(options: OutputOptions): (OutputFile & { format: keyof Output
 export function textStream(options: OutputOptions, io: Io): Io["stdout"] {
   const onStdout = requested(options).filter(({ file }) => standardStream(file, io) === io.stdout).length;
   if (onStdout > 1) {
-    throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give each of the others a file of its own.");
+    throw usageError("only one output can go to stdout", "Give each of the others a file of its own.");
   }
   return onStdout === 1 ? io.stderr : io.stdout;
 }
@@ -70,7 +70,7 @@ export function textStream(options: OutputOptions, io: Io): Io["stdout"] {
 export function checkOutputs(options: OutputOptions, inputs: readonly string[], io: Io): Io["stdout"] {
   const mode = options["summary-mode"] ?? "compact";
   if (!["compact", "full", "disabled"].includes(mode))
-    throw new LoadswarmError("USAGE", `--summary-mode ${mode} is unknown`, "Use compact, full or disabled.");
+    throw usageError(`--summary-mode ${mode} is unknown`, "Use compact, full or disabled.");
   const text = textStream(options, io);
   checkFiles(requested(options), inputs, io);
   return text;

@@ -4,7 +4,7 @@
 import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
@@ -71,7 +71,7 @@ function rememberedFile(env: Io["env"]): string {
 
 function readRemembered(file: string): string[] {
   const invalid = (why: string): LoadswarmError =>
-    new LoadswarmError("CONFIG_INVALID", `${file}: ${why}`, "The file lists one host, address or CIDR block per line.");
+    invalidConfig(`${file}: ${why}`, "The file lists one host, address or CIDR block per line.");
   let text: string;
   try {
     text = decodeText(readFileSync(file));

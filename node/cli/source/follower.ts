@@ -1,6 +1,6 @@
 // Makes the follower of a run that `run` or `publish` is about to start, with the outputs of `--out` if it has any.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { type Follower, follower, type FollowOptions } from "../follow/follow.ts";
@@ -18,7 +18,7 @@ export async function followerOf<L extends LoadedPlan>(
   const options = { ...given, plan: loaded.plan };
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
   if (choice.out.length > 0 && (follow === undefined || !loaded.plan.countsAsK6))
-    throw new LoadswarmError("USAGE", "--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");
+    throw usageError("--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");
   if (follow !== undefined) return follow(loaded, choice, options, io);
   return { loaded, ...(await follower(options, io)) };
 }

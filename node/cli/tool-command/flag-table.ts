@@ -1,7 +1,7 @@
 // Reads another tool's command line by a table of its flags, and writes the help for that table.
 
 import { parseArgs } from "node:util";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { truthOf } from "../../common/truth.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
@@ -58,11 +58,11 @@ export function parseFlags(
       const names = [...flags, ...SWARM_FLAGS].map(({ name }) => name);
       const near = token.name.length > 1 ? nearest(token.name, names) : null;
       const hint = near === null || near === token.name ? seeHelp : `Did you mean --${near}? ${seeHelp}`;
-      throw new LoadswarmError("USAGE", `unknown option ${token.rawName} for ${command}`, hint);
+      throw usageError(`unknown option ${token.rawName} for ${command}`, hint);
     }
     const value = valueOf(flag, token.value, seeHelp);
     if (flag.value === undefined && value === "false" && !("help" in flag)) continue;
-    if ("refused" in flag) throw new LoadswarmError("USAGE", `${token.rawName} cannot be used: ${flag.refused}`, "");
+    if ("refused" in flag) throw usageError(`${token.rawName} cannot be used: ${flag.refused}`, "");
     if ("noEffect" in flag) warn(`${token.rawName} has no effect: ${flag.noEffect}`, io);
     else given.set(flag.name, [...(given.get(flag.name) ?? []), value]);
   }
@@ -73,11 +73,11 @@ function valueOf({ name, value, bare }: PeerFlag, written: string | undefined, s
   if (value === undefined) {
     const truth = truthOf(written ?? "true");
     if (truth !== null) return String(truth);
-    throw new LoadswarmError("USAGE", `--${name}: ${JSON.stringify(written)} is not true or false`, seeHelp);
+    throw usageError(`--${name}: ${JSON.stringify(written)} is not true or false`, seeHelp);
   }
   const text = written ?? bare;
   if (text !== undefined) return text;
-  throw new LoadswarmError("USAGE", `--${name} needs a value`, `Write --${name} ${value}. ${seeHelp}`);
+  throw usageError(`--${name} needs a value`, `Write --${name} ${value}. ${seeHelp}`);
 }
 
 /** Returns a section of a help text. It also takes our own options, such as `SWARM_FLAGS`. */

@@ -1,6 +1,6 @@
 // Takes loadswarm's own flags out of another tool's command line.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, TRACE, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
@@ -60,11 +60,11 @@ export async function takeSwarmFlags(
   const all: readonly OptionSpec[] = COMMAND_SPECS[command].options;
   const misplaced = [...given].find((name) => !all.some((spec) => spec.name === name));
   if (misplaced !== undefined && command === "run")
-    throw new LoadswarmError("USAGE", `--${misplaced} needs --to`, "Leave it out to run the test on this machine.");
+    throw usageError(`--${misplaced} needs --to`, "Leave it out to run the test on this machine.");
   if (misplaced !== undefined) {
     const usual = "The agents of a swarm get such settings when they start. Leave the flag out.";
     const hint = misplaced === "allow-target" ? allowTargetHint(ours) : usual;
-    throw new LoadswarmError("USAGE", `--${misplaced} cannot be used with --to`, hint);
+    throw usageError(`--${misplaced} cannot be used with --to`, hint);
   }
   // A variable such as LOADSWARM_RATE must not change what the tool's own options say.
   const options = all.map((spec) => (flags.includes(spec) ? spec : { ...spec, flagOnly: true }));

@@ -1,6 +1,6 @@
 // Turns literal requests, such as those of a HAR file or a curl command, into the steps of a plan.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { METHOD_NAME, requestKeysOf } from "../../plan/protocols/http.ts";
 import { isCredentialName, maskText } from "../../plan/syntax/secrets.ts";
 import { isTransportHeader } from "./http.ts";
@@ -89,5 +89,5 @@ export function credentialNotes(requests: readonly Recorded[]): string[] {
 }
 
 export function refusal(message: string, hint: string): LoadswarmError {
-  return new LoadswarmError("USAGE", maskText(message), hint);
+  return usageError(maskText(message), hint);
 }

@@ -1,7 +1,7 @@
 // Reads what a user has named as the test. It reads no more than is asked for, and a pipe only once.
 
 import { type Stats, existsSync } from "node:fs";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
@@ -33,7 +33,7 @@ export class Input {
     this.url = urlOf(name);
     if (WITHOUT_SCHEME.test(name) && !existsSync(name)) {
       const message = `${this.shownName} is neither a file nor a URL`;
-      throw new LoadswarmError("USAGE", message, "Put http:// or https:// before it.");
+      throw usageError(message, "Put http:// or https:// before it.");
     }
     this.#stats = this.url === null && name !== "-" ? statsOf(name) : null;
   }
@@ -83,5 +83,5 @@ function urlOf(name: string): URL | null {
   const url = URL.parse(name);
   if (url !== null || /^https?:/.test(name)) return url;
   const hint = "Write SCHEME://HOST:PORT/TOPIC, and percent-encode a password.";
-  throw new LoadswarmError("USAGE", "the URL is not valid", hint);
+  throw usageError("the URL is not valid", hint);
 }

@@ -1,6 +1,6 @@
 // Checks the options of a test, so that an error in one of them is not reported as an error in the plan.
 
-import { FlagError, LoadswarmError } from "../../common/errors.ts";
+import { FlagError, usageError } from "../../common/errors.ts";
 import { readTarget } from "../../plan/protocols/protocols.ts";
 import { maskText } from "../../plan/syntax/secrets.ts";
 import { PlanError } from "../plan-error.ts";
@@ -35,8 +35,7 @@ const FLAG_OF_KEY = new Map([
 export function checkTarget(target: string | null): void {
   const read = target === null ? null : readTarget(target);
   if (read === null || read.ok) return;
-  throw new LoadswarmError(
-    "USAGE",
+  throw usageError(
     `--target ${maskText(read.message)}`,
     "Write --target http://host:port or http://host:port/base/path. The value may also come from LOADSWARM_TARGET or --config.",
   );
@@ -67,14 +66,10 @@ export function checkLoadFlags({
   if (vus !== null && rate !== null) {
     const hint =
       "Choose one: virtual users go as fast as the target responds, while a rate is independent of the target.";
-    throw new LoadswarmError("USAGE", "--vus and --rate cannot be used together", hint);
+    throw usageError("--vus and --rate cannot be used together", hint);
   }
   if (spawnRate !== null && (rate !== null || (vus ?? connections ?? null) === null))
-    throw new LoadswarmError(
-      "USAGE",
-      "--spawn-rate needs --vus",
-      "For example: --vus 100 --spawn-rate 10 --duration 2m",
-    );
+    throw usageError("--spawn-rate needs --vus", "For example: --vus 100 --spawn-rate 10 --duration 2m");
 }
 
 const CLOSING_HINT =
@@ -113,7 +108,7 @@ export function givenVariables(entries: readonly string[], hint = "Write -e NAME
   const given = entries.map((entry) => {
     const [name = "", ...value] = entry.split("=");
     if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
-    throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, hint);
+    throw usageError(`--env ${name} is not a valid name`, hint);
   });
   return Object.fromEntries(given);
 }

@@ -1,11 +1,11 @@
 // Reads the value of --zones.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { readZoneWeight } from "../../plan/schema/zones.ts";
 
 /** Returns the value of a plan's key `zones`. @throws LoadswarmError USAGE */
 export function parseZones(text: string): Record<string, number> {
-  const refused = (why: string) => new LoadswarmError("USAGE", `--zones: ${why}`, "Write --zones eu=70,us=30.");
+  const refused = (why: string) => usageError(`--zones: ${why}`, "Write --zones eu=70,us=30.");
   const weights = new Map<string, number>();
   for (const item of text.split(",")) {
     const equals = item.lastIndexOf("=");

@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { isScriptFile } from "../../common/script-file.ts";
 import { MIN_AGENTS, SOURCE, type SourceValues } from "../options/source-options.ts";
@@ -21,7 +21,7 @@ const DISTANT_SOURCE_MAP = /[#@] sourceMappingURL=(?!data:)\S*?[/\\%:]/;
 
 const FORM_HINT = "Send the fields source, options and file, as docs/console.md describes.";
 
-const usage = (message: string, hint = FORM_HINT): LoadswarmError => new LoadswarmError("USAGE", message, hint);
+const usage = (message: string, hint = FORM_HINT): LoadswarmError => usageError(message, hint);
 
 export function isInside(path: string): boolean {
   return !isAbsolute(path) && !path.split(/[/\\]/).includes("..");

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { keepText } from "../../engine/child/output.ts";
 import { restrictionsOf } from "../../engine/sandbox/restrictions.ts";
@@ -103,7 +103,7 @@ async function runProgram(upload: Upload, root: string, results: string | null):
   } catch (cause) {
     if (!timeout.aborted) throw cause;
     const message = `the upload was not read within ${TIMEOUT_MS / 1000} s`;
-    throw new LoadswarmError("USAGE", message, "use `loadswarm publish`, which has no such limit", cause);
+    throw usageError(message, "use `loadswarm publish`, which has no such limit", cause);
   }
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { pushConfig } from "../../cli/args/push-options.ts";
 import { warn } from "../../cli/warnings.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { truthOf } from "../../common/truth.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
@@ -54,7 +54,7 @@ export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[]
     const [written = "", ...rest] = text.split("=");
     const name = OUTPUTS.find((each) => each === written.replace(/^experimental-(?=opentelemetry$)/, ""));
     if (name !== undefined) return { name, argument: rest.join("=") };
-    throw new LoadswarmError("USAGE", `the output ${written} is not available`, `Use one of ${OUTPUTS.join(", ")}.`);
+    throw usageError(`the output ${written} is not available`, `Use one of ${OUTPUTS.join(", ")}.`);
   });
 }
 
@@ -80,13 +80,9 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWrit
   }
   const missing = K6_SIGV4_VARIABLES.filter((variable) => !io.env[variable]);
   if (values["remote-write-auth"] !== undefined && missing.length > 0)
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      `signing with SigV4 also needs ${missing.join(" and ")}`,
-      "Set all three variables, or none.",
-    );
+    throw invalidConfig(`signing with SigV4 also needs ${missing.join(" and ")}`, "Set all three variables, or none.");
   if (!/^[a-z\d-]*$/.test(io.env[`${PREFIX}SIGV4_REGION`] ?? ""))
-    throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
+    throw invalidConfig(`${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
   if (headers.length > 0) values["remote-write-header"] = [...(values["remote-write-header"] ?? []), ...headers];
   return values;
 }
@@ -94,7 +90,7 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWrit
 function intervalMsOf(text: string): number {
   const read = readDuration(/^\d+$/.test(text) ? Number(text) : text);
   if (read.ok) return read.value;
-  throw new LoadswarmError("CONFIG_INVALID", `${PREFIX}PUSH_INTERVAL ${read.message}`, "For example: 5s");
+  throw invalidConfig(`${PREFIX}PUSH_INTERVAL ${read.message}`, "For example: 5s");
 }
 
 /** Agents take credentials only from files. This one is readable by its owner alone, and ends with the process. */

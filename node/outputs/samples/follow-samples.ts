@@ -9,7 +9,7 @@ import {
 } from "../../cli/follow/follow.ts";
 import { checkFiles } from "../../cli/output/output-files.ts";
 import { warn as warnAtOnce } from "../../cli/warnings.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { vuSeries } from "../../core/summary/vu-gauges.ts";
@@ -60,7 +60,7 @@ export async function followSamples<L extends LoadedPlan>(
   ];
   checkFiles(files, options.inputs ?? [], io);
   if (files.filter(({ file }) => file === "-").length > 1)
-    throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give each of the others a file of its own.");
+    throw usageError("only one output can go to stdout", "Give each of the others a file of its own.");
   const failures: string[] = [];
   const beside = (source: RunSource): Companion => {
     const other = options.beside?.(source);

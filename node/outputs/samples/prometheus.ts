@@ -3,7 +3,7 @@
 import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
 import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import { pairsOf, type SampleSeries } from "../../metrics/samples/sample.ts";
 import { K6Series } from "../remote-write/k6-series.ts";
 import type { SenderEvent } from "../remote-write/sender.ts";
@@ -61,7 +61,7 @@ function labeller(list: string): (series: SampleSeries) => SampleSeries {
     const [, name, value] = /^\s*([A-Za-z_]\w*)\s*=(.+)$/.exec(pair) ?? [];
     if (name !== undefined && !name.startsWith("__")) return [name, value!.trim()];
     const message = `K6_PROMETHEUS_RW_LABELS has ${JSON.stringify(pair)}, which is no label`;
-    throw new LoadswarmError("CONFIG_INVALID", message, "For example: environment=test,team=shop");
+    throw invalidConfig(message, "For example: environment=test,team=shop");
   });
   return cached((one: SampleSeries) => ({ ...one, tags: pairsOf(Object.fromEntries([...one.tags, ...labels])) }));
 }

@@ -5,7 +5,7 @@ import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { standardStream } from "../../cli/output/output-files.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { OutputContext } from "./output.ts";
 
@@ -43,12 +43,7 @@ export class SampleFile {
     try {
       disk = createWriteStream(file, { fd: openSync(file, "w") });
     } catch (cause) {
-      throw new LoadswarmError(
-        "USAGE",
-        `cannot write ${file}: ${fileReason(cause, "write")}`,
-        "Give another file.",
-        cause,
-      );
+      throw usageError(`cannot write ${file}: ${fileReason(cause, "write")}`, "Give another file.", cause);
     }
     // The lowest level takes a third of the CPU time of the default, and its files are about a quarter larger.
     const gzip = file.endsWith(".gz") ? createGzip({ level: 1, chunkSize: 256 * 1024 }) : null;

@@ -1,6 +1,6 @@
 // Builds the definition of a broker's protocol from what sets it apart: its keys, topics and acknowledgement levels.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { LEDGER_METRICS, STAMP_BYTES, STAMP_MARKER } from "../syntax/ledger.ts";
 import { shown } from "../syntax/read-result.ts";
@@ -142,11 +142,7 @@ function scenarioOfUrl(
   { url, topic, username, password, ack, payload, subscribes }: UrlRequest,
 ): Written {
   if (topic === "")
-    throw new LoadswarmError(
-      "USAGE",
-      "the URL names no topic",
-      `Add it as the path: ${url.protocol}//${url.host}/devices`,
-    );
+    throw usageError("the URL names no topic", `Add it as the path: ${url.protocol}//${url.host}/devices`);
   const action = subscribes ? "subscribe" : "publish";
   const step: Record<string, unknown> = subscribes ? { subscribe: topic } : { publish: topic, ...payload, ack };
   const settings: Record<string, unknown> = { username, password };

@@ -1,6 +1,6 @@
 // Defines the `redis` step, which sends one command and waits for its reply, and the Redis connection of a scenario.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { LOGIN } from "../schema/broker.ts";
 import { captures } from "../schema/capture.ts";
 import { REPLY_CHECKS } from "../schema/expect.ts";
@@ -81,12 +81,12 @@ const CONNECTION = struct(
 
 /** The path is a channel or a key. The query may set `command` and the keys of the connection. */
 function scenarioOfUrl({ url, topic, username, password, ack, payload, subscribes }: UrlRequest): Written {
-  const usage = (message: string, hint: string): LoadswarmError => new LoadswarmError("USAGE", message, hint);
-  if (subscribes) throw usage("--subscribers does not apply to Redis", "Leave it out.");
-  if (ack !== undefined) throw usage("--ack does not apply to Redis", "Leave it out; a command waits for its reply.");
+  if (subscribes) throw usageError("--subscribers does not apply to Redis", "Leave it out.");
+  if (ack !== undefined)
+    throw usageError("--ack does not apply to Redis", "Leave it out; a command waits for its reply.");
   // Other Redis clients take a number in this place for the database.
   if (/^\d*$/.test(topic))
-    throw usage(
+    throw usageError(
       "the URL names no channel or key",
       `Add it as the path, and a database in the query: ${url.protocol}//${url.host}/devices?database=0`,
     );

@@ -1,6 +1,6 @@
 // Defines the `send` step, which sends a message over TCP, TLS or UDP and is counted like a request.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { captures } from "../schema/capture.ts";
 import { REPLY_CHECKS } from "../schema/expect.ts";
 import { textOrBytes } from "../schema/payload.ts";
@@ -82,7 +82,7 @@ export const SOCKET: ProtocolDefinition<SocketStep> = {
 
 function scenarioOfUrl({ url, topic, username, password, ack = "none", payload, subscribes }: UrlRequest): Written {
   const refuse = (what: string, hint: string): never => {
-    throw new LoadswarmError("USAGE", `${url.protocol}// has no ${what}`, hint);
+    throw usageError(`${url.protocol}// has no ${what}`, hint);
   };
   if (topic !== "" || url.search !== "") refuse("path and no query", `Write ${url.protocol}//${url.host}.`);
   if ((username ?? password) !== undefined) refuse("login", "Leave the credentials out.");

@@ -1,7 +1,7 @@
 // Defines the `ws` step, which opens a WebSocket connection if it has to, and then sends, waits and closes.
 
 import { unescape } from "node:querystring";
-import { LoadswarmError } from "../../common/errors.ts";
+import { usageError } from "../../common/errors.ts";
 import { captures } from "../schema/capture.ts";
 import { CHECKS, EXPECTED_STATUS, readIdentifier, TOKEN } from "../schema/expect.ts";
 import { AUTH, COOKIES, QUERY, USES_DEFAULTS } from "../schema/parameters.ts";
@@ -216,10 +216,10 @@ function wsUrlOf(text: string, path: Path, { targets, problems }: StepContext): 
 }
 
 function scenarioOfUrl({ url, username, password = "", ack = "none", payload, subscribes }: UrlRequest): Written {
-  if (subscribes) throw new LoadswarmError("USAGE", "A WebSocket URL has no subscribers.", "Leave out --subscribers.");
+  if (subscribes) throw usageError("A WebSocket URL has no subscribers.", "Leave out --subscribers.");
   if (ack !== "none" && ack !== "reply") {
     const hint = "Use --ack reply to wait for a message after each one that is sent.";
-    throw new LoadswarmError("USAGE", `--ack must be none or reply for WebSocket, but is ${ack}.`, hint);
+    throw usageError(`--ack must be none or reply for WebSocket, but is ${ack}.`, hint);
   }
   const { size, message, bodyFile } = payload;
   const step = {

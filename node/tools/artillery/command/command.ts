@@ -3,7 +3,7 @@
 import { ownVersion } from "../../../agent/version.ts";
 import { flagSection, parseFlags, type PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
-import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { didYouMean } from "../../../plan/syntax/suggest.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
@@ -39,14 +39,10 @@ export async function command([name = "help", ...argv]: readonly string[], io: I
 
 async function parse(name: string, argv: readonly string[], io: Io) {
   if (/^run[-:](?:lambda|fargate|aci|ecs)$/.test(name))
-    throw new LoadswarmError(
-      "USAGE",
-      `artillery ${name} is not available`,
-      "Use: loadswarm artillery run FILE --to SWARM",
-    );
+    throw usageError(`artillery ${name} is not available`, "Use: loadswarm artillery run FILE --to SWARM");
   if (!Object.hasOwn(SUBCOMMANDS, name)) {
     const message = `unknown command artillery ${name}${didYouMean(name, Object.keys(SUBCOMMANDS))}`;
-    throw new LoadswarmError("USAGE", message, "See: loadswarm artillery --help");
+    throw usageError(message, "See: loadswarm artillery --help");
   }
   const { flags, argument } = SUBCOMMANDS[name]!;
   const ours = name === "report" ? null : await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io);
@@ -54,7 +50,7 @@ async function parse(name: string, argv: readonly string[], io: Io) {
   const { length } = parsed.positionals;
   if (!parsed.given.has("help") && (length === 0 || (length > 1 && name !== "run"))) {
     const message = `artillery ${name} needs ${name === "run" ? "a file" : `one ${argument}`}`;
-    throw new LoadswarmError("USAGE", message, `See: loadswarm artillery ${name} --help`);
+    throw usageError(message, `See: loadswarm artillery ${name} --help`);
   }
   return { destination: ours?.destination ?? null, parsed };
 }

@@ -2,7 +2,7 @@
 
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { printWarning } from "../../../cli/warnings.ts";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { readYaml } from "../../../plan/syntax/source.ts";
@@ -24,5 +24,5 @@ function checkArtillery(file: string, text: string, hint: string): void {
   const { line, column } = problem?.position ?? {};
   const reason = problem === undefined ? "" : `: the value at ${line}:${column} ${problem.message}`;
   const advice = `${hint} An Artillery file has config and scenarios. JavaScript cannot be converted.`;
-  throw new LoadswarmError("USAGE", `${file} is not an Artillery script${reason}`, advice);
+  throw usageError(`${file} is not an Artillery script${reason}`, advice);
 }

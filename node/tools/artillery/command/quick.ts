@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
 import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { run } from "./run.ts";
@@ -16,15 +16,11 @@ export async function quick({ given, positionals }: PeerArguments, destination: 
   const [written] = positionals as [string];
   const url = URL.parse(written);
   if (url === null || !/^(?:http|ws)s?:$/.test(url.protocol))
-    throw new LoadswarmError(
-      "USAGE",
-      `${maskUrl(written)} is not an http, https, ws or wss URL`,
-      "Write the scheme too.",
-    );
+    throw usageError(`${maskUrl(written)} is not an http, https, ws or wss URL`, "Write the scheme too.");
   const [users, count] = ["count", "num"].map((name) => {
     const text = given.get(name)?.at(-1) ?? DEFAULT_COUNT;
     if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-    throw new LoadswarmError("USAGE", `--${name} must be a whole number above 0, but is ${text}`, "");
+    throw usageError(`--${name} must be a whole number above 0, but is ${text}`, "");
   });
   const isWebSocket = url.protocol.startsWith("ws");
   const step = isWebSocket ? { send: "hello from Artillery!" } : { get: { url: written } };

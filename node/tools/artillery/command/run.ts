@@ -12,7 +12,7 @@ import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
 import { launch, type Translated } from "../../../cli/tool-command/launch.ts";
 import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
 import { warn } from "../../../cli/warnings.ts";
-import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import { isScriptFile } from "../../../common/script-file.ts";
@@ -35,11 +35,7 @@ export async function run({ given, positionals }: PeerArguments, destination: De
   const last = (name: string): string | null => given.get(name)?.at(-1) ?? null;
   const [file, ...moreFiles] = [...positionals, ...(given.get("input") ?? [])] as [string, ...string[]];
   if ((last("platform") ?? "local") !== "local")
-    throw new LoadswarmError(
-      "USAGE",
-      `--platform ${last("platform")} is not available`,
-      "Run the test on a swarm with --to.",
-    );
+    throw usageError(`--platform ${last("platform")} is not available`, "Run the test on a swarm with --to.");
   const dotenv = last("dotenv") ?? last("env-file");
   const io = withDotenv(dotenv, bare);
   const translated = {
@@ -97,11 +93,7 @@ function withDotenv(file: string | null, io: Io): Io {
 function testOf(file: string, flags: ArtilleryFlags, io: Io): Omit<TestFile, "plan"> {
   if (isScriptFile(file)) {
     const hint = "Write the test in YAML or JSON, and keep its functions in config.processor.";
-    throw new LoadswarmError(
-      "USAGE",
-      `${file} is JavaScript or TypeScript, which is supported only for a processor`,
-      hint,
-    );
+    throw usageError(`${file} is JavaScript or TypeScript, which is supported only for a processor`, hint);
   }
   const input = new Input(file);
   if (input.url !== null || file === "-") throw notArtillery(input.shownName);
@@ -112,11 +104,7 @@ function testOf(file: string, flags: ArtilleryFlags, io: Io): Omit<TestFile, "pl
 }
 
 function notArtillery(name: string): LoadswarmError {
-  return new LoadswarmError(
-    "USAGE",
-    `${name} is not an Artillery file`,
-    "Such a file has the keys config and scenarios.",
-  );
+  return usageError(`${name} is not an Artillery file`, "Such a file has the keys config and scenarios.");
 }
 
 /** In a folder, the report gets a name with the time in it. */

@@ -1,7 +1,7 @@
 // Reads an Artillery file, merges its config file, environment and overrides into it, and finds the line of each value.
 
 import { dirname, resolve } from "node:path";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { usageError } from "../../../common/errors.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
@@ -36,8 +36,7 @@ export function readScript(file: string, text: string, flags: ArtilleryFlags): S
   if (configFile !== null) {
     const hint = "--artillery-config takes an Artillery file with a `config` section, in YAML or JSON.";
     files.unshift(parsed(configFile, readText(configFile, LIMITS.textBytes, hint, configFile, isOnlyInYamlComments)));
-    if (!isMap(mapOf(files[0]!.source.value)["config"]))
-      throw new LoadswarmError("USAGE", `${configFile} has no config section`, hint);
+    if (!isMap(mapOf(files[0]!.source.value)["config"])) throw usageError(`${configFile} has no config section`, hint);
   }
   const written = mapOf(files.reduceRight<unknown>((under, { source }) => merged(under, source.value), {}));
   const environments = mapOf(mapOf(written["config"])["environments"]);
@@ -82,8 +81,7 @@ function parsed(file: string, text: string): SourceFile {
 function environmentOf(flags: ArtilleryFlags, names: readonly string[]): string | null {
   const name = flags.environment ?? flags.env?.findLast((entry) => !entry.includes("=")) ?? null;
   if (name === null || names.includes(name) || flags.command !== undefined) return name;
-  throw new LoadswarmError(
-    "USAGE",
+  throw usageError(
     `--environment: the script has no environment called ${name}`,
     names.length === 0
       ? "The script defines no environments. Leave the option out."
@@ -96,7 +94,7 @@ function jsonOf(flags: ArtilleryFlags, name: "variables" | "overrides"): Values 
   const { value, problems } = readYaml(text);
   if (problems.length === 0 && isMap(value)) return value;
   const example = name === "variables" ? '{"colour":["red","blue"]}' : '{"config":{"http":{"timeout":5}}}';
-  throw new LoadswarmError("USAGE", `--${name} is not a JSON object`, `For example: --${name} '${example}'`);
+  throw usageError(`--${name} is not a JSON object`, `For example: --${name} '${example}'`);
 }
 
 /** Artillery fills in the templates of `config` once, before the run. */

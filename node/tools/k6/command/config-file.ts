@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { warn } from "../../../cli/warnings.ts";
 import { MAX_NESTING, tooDeepAt } from "../../../common/code-limits.ts";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { LoadswarmError, invalidConfig } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { readBounded } from "../../../loader/files/bounded-file.ts";
@@ -27,7 +27,7 @@ export interface ConfigFile {
 export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stderr">): ConfigFile {
   const file = named ?? defaultConfigFile(io.env);
   const invalid = (why: string, cause?: unknown): LoadswarmError =>
-    new LoadswarmError("CONFIG_INVALID", `${file}: ${why}`, 'k6\'s configuration is JSON, like {"vus": 10}.', cause);
+    invalidConfig(`${file}: ${why}`, 'k6\'s configuration is JSON, like {"vus": 10}.', cause);
   let document: unknown;
   try {
     const text = readBounded(file, MAX_CONFIG_BYTES);

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { warn } from "../../../cli/warnings.ts";
-import { FlagError, LoadswarmError } from "../../../common/errors.ts";
+import { FlagError, LoadswarmError, invalidConfig } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { truthOf } from "../../../common/truth.ts";
 import { OPTIONS } from "../plan/option-table.ts";
@@ -31,7 +31,7 @@ export async function pointingToK6(argv: readonly string[], io: Io, command: () 
     ...keys.map((key) => `${config}: ${key}`),
     ...k6KeysIn(usual).map((key) => `${usual}: ${key}`),
   ];
-  if (refused !== undefined) throw new LoadswarmError("CONFIG_INVALID", `${refused} cannot be used: ${ONLY_K6}`, HINT);
+  if (refused !== undefined) throw invalidConfig(`${refused} cannot be used: ${ONLY_K6}`, HINT);
   for (const [name, value] of Object.entries(io.env))
     if (value && OF_THE_DISPLAY.test(name)) warn(`${name} has no effect: ${ONLY_K6}`, io);
   warnAboutVariables(io);

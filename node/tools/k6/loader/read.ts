@@ -1,6 +1,6 @@
 // Reads a k6 script or archive as a plan.
 
-import { LoadswarmError } from "../../../common/errors.ts";
+import { usageError } from "../../../common/errors.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { type Document, overrideLoad } from "../../../loader/overrides.ts";
 import type { Reader } from "../../../loader/source.ts";
@@ -18,7 +18,7 @@ export const read: Reader = async (input, context) => {
   context.needScripts();
   if (typeof options.target === "string") {
     const hint = "Let the script read its host from __ENV, and set that with -e NAME=VALUE.";
-    throw new LoadswarmError("USAGE", "--target cannot be used with a script, which computes its own URLs", hint);
+    throw usageError("--target cannot be used with a script, which computes its own URLs", hint);
   }
   const isOurs = typeof (options.rate ?? options["spawn-rate"]) === "number";
   // k6's options know no endless duration, so the script gets a finite one that is then replaced.

@@ -1,6 +1,6 @@
 // Finds the script in what a user has named: a file, stdin, a URL or an archive.
 
-import { LoadswarmError } from "../../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import { MAX_FILES_BYTES } from "../../../loader/files/blobs.ts";
 import type { Input } from "../../../loader/files/input.ts";
@@ -32,7 +32,7 @@ export async function scriptIn(input: Input, type: K6Command["type"], origin: Or
   // The files of an upload are checked before they are compiled, which those inside an archive would escape.
   if (origin === "upload") {
     const hint = "Upload the script with its files, or use `loadswarm k6 run ARCHIVE --to URL`.";
-    throw new LoadswarmError("USAGE", "an archive of k6 cannot be uploaded", hint);
+    throw usageError("an archive of k6 cannot be uploaded", hint);
   }
   const archive = await (await import("./archive.ts")).unpack(bytes, input.name === "-" ? "stdin" : input.name);
   return { file: input.name, loadOptions: { archive }, [Symbol.dispose]: () => archive.remove() };

@@ -1,7 +1,7 @@
 // Builds the plan of a command that was given the URL of a socket or a broker: N connections that each send R messages a
 // second.
 
-import { LoadswarmError } from "../../../../common/errors.ts";
+import { usageError } from "../../../../common/errors.ts";
 import type { SourceValues } from "../../../../loader/options/source-options.ts";
 import type { UrlRequest, Written } from "../../../../plan/protocols/protocol.ts";
 import { PROTOCOLS, SCHEMES, protocolOfScheme } from "../../../../plan/protocols/protocols.ts";
@@ -13,14 +13,12 @@ const DEFAULT_PAYLOAD_BYTES = 128;
 /** Subscribers begin this long before the publishers and end this long after them, so that they can get every message. */
 const SUBSCRIBER_MARGIN_MS = 2000;
 
-const usage = (message: string, hint: string): LoadswarmError => new LoadswarmError("USAGE", message, hint);
-
 export function planOfMessageUrl(url: URL, values: SourceValues): Written {
   const protocol = protocolOfScheme(url.protocol);
   const definition = protocol === undefined ? undefined : PROTOCOLS[protocol];
   if (definition?.scenarioOfUrl === undefined) {
     const known = Array.from(SCHEMES.keys(), (scheme) => `${scheme}//`).join(", ");
-    throw usage(`${url.protocol}// is not a supported scheme`, `Use one of ${known}.`);
+    throw usageError(`${url.protocol}// is not a supported scheme`, `Use one of ${known}.`);
   }
   const scenarioOf = (subscribes: boolean): Written => {
     const scenario = definition.scenarioOfUrl!({ ...requestOf(url, values), subscribes });
@@ -31,7 +29,7 @@ export function planOfMessageUrl(url: URL, values: SourceValues): Written {
   const { subscribers = null, requests = null, duration = null } = values;
   const load = { ...loadOfConnections(values), ...scenarioOf(false) };
   if (subscribers === null) return { ...plan, scenarios: { default: load } };
-  if (requests !== null) throw usage("--subscribers cannot be used with --requests", "Give --duration instead.");
+  if (requests !== null) throw usageError("--subscribers cannot be used with --requests", "Give --duration instead.");
   const lengthMs = (duration ?? DEFAULT_DURATION_MS) + 2 * SUBSCRIBER_MARGIN_MS;
   const listening = { executor: "constant-vus", vus: subscribers, duration: formatDuration(lengthMs) };
   const scenarios = {
@@ -45,10 +43,13 @@ export function planOfMessageUrl(url: URL, values: SourceValues): Written {
 function loadOfConnections(values: SourceValues): Written {
   const { rate = null, vus = null, "rate-per-connection": each = null } = values;
   if (each !== null && (rate ?? vus) !== null)
-    throw usage(`--rate-per-connection and --${rate === null ? "vus" : "rate"} cannot be used together`, "Choose one.");
+    throw usageError(
+      `--rate-per-connection and --${rate === null ? "vus" : "rate"} cannot be used together`,
+      "Choose one.",
+    );
   if (vus !== null) return loadOf(values);
   if ((values["spawn-rate"] ?? null) !== null)
-    throw usage("--spawn-rate needs --vus here", "Each of --connections opens with its first message.");
+    throw usageError("--spawn-rate needs --vus here", "Each of --connections opens with its first message.");
   const connections = values.connections ?? 1;
   const total = rate ?? Number((connections * (each ?? 1)).toPrecision(12));
   return { ...loadOf({ ...values, connections: null, rate: total }), connections };
@@ -57,10 +58,12 @@ function loadOfConnections(values: SourceValues): Written {
 function requestOf(url: URL, values: SourceValues): Omit<UrlRequest, "subscribes"> {
   const login = (flag: "username" | "password"): Partial<UrlRequest> => {
     const given = values[flag] ?? null;
-    if (given !== null && url[flag] !== "") throw usage(`both the URL and --${flag} give a ${flag}`, "Choose one.");
+    if (given !== null && url[flag] !== "")
+      throw usageError(`both the URL and --${flag} give a ${flag}`, "Choose one.");
     return given === null && url[flag] === "" ? {} : { [flag]: given ?? decoded(url[flag]) };
   };
-  if (url.hash !== "" || url.href.endsWith("#")) throw usage("the URL must not have a #fragment", "Write %23 for a #.");
+  if (url.hash !== "" || url.href.endsWith("#"))
+    throw usageError("the URL must not have a #fragment", "Write %23 for a #.");
   return {
     url,
     topic: decoded(url.pathname.slice(1)),
@@ -76,19 +79,19 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw usage("the URL has a % that begins no valid escape", "Write %25 for a %.");
+    throw usageError("the URL has a % that begins no valid escape", "Write %25 for a %.");
   }
 }
 
 function payloadOf(values: SourceValues): UrlRequest["payload"] {
   const { body = null, "body-file": bodyFile = null, "payload-size": size = null, subscribers = null } = values;
   if ([body, bodyFile, size].filter((each) => each !== null).length > 1)
-    throw usage("only one of --payload-size, --body and --body-file can be used", "Choose one.");
+    throw usageError("only one of --payload-size, --body and --body-file can be used", "Choose one.");
   const isStamped =
     bodyFile === null && (body?.includes(STAMP_MARKER) ?? (size ?? DEFAULT_PAYLOAD_BYTES) > STAMP_BYTES);
   if (subscribers !== null && !isStamped) {
     const hint = `Give a --payload-size above ${STAMP_BYTES}, or a --body that contains ${STAMP_MARKER}.`;
-    throw usage("--subscribers needs messages that can carry a stamp", hint);
+    throw usageError("--subscribers needs messages that can carry a stamp", hint);
   }
   return body !== null ? { message: body } : bodyFile !== null ? { bodyFile } : { size: size ?? DEFAULT_PAYLOAD_BYTES };
 }

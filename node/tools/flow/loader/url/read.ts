@@ -1,6 +1,6 @@
 // Turns a URL or a file of URLs, and the options for the request, into a plan.
 
-import { LoadswarmError } from "../../../../common/errors.ts";
+import { usageError } from "../../../../common/errors.ts";
 import { loadPlanText } from "../../../../loader/files/plan-file.ts";
 import { blamingFlags, refuseGiven, variablesOf } from "../../../../loader/options/checks.ts";
 import { REQUEST, URL_LOAD } from "../../../../loader/options/source-options.ts";
@@ -16,7 +16,7 @@ const HTTP_FLAGS = ["method", "header", "http2", "disable-keepalive", "no-connec
 export const read: Reader = async (input, { options, env, warn }) => {
   if (typeof options.target === "string") {
     const hint = "Give only the URL. --target may also come from LOADSWARM_TARGET or --config.";
-    throw new LoadswarmError("USAGE", "--target can only be used with a plan, because a URL is its own target", hint);
+    throw usageError("--target can only be used with a plan, because a URL is its own target", hint);
   }
   const listed = input.url === null ? urlsOf(input) : null;
   const url = input.url ?? listed![0]!;

@@ -1,6 +1,6 @@
 // Builds the plan of a command that was given a file with one URL on each line.
 
-import { LoadswarmError } from "../../../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../../../common/errors.ts";
 import type { Input } from "../../../../loader/files/input.ts";
 import { textOf } from "../../../../loader/files/plan-file.ts";
 import type { SourceValues } from "../../../../loader/options/source-options.ts";
@@ -24,7 +24,7 @@ export function urlsOf(input: Input): URL[] {
     const text = line.replace(/\s#.*/, "").trim();
     if (text === "" || text.startsWith("#")) return [];
     const refuse = (what: string, hint: string): never => {
-      throw new LoadswarmError("USAGE", `line ${i + 1} of ${file} ${what}`, hint);
+      throw usageError(`line ${i + 1} of ${file} ${what}`, hint);
     };
     const url = /^https?:\/\//i.test(text) ? URL.parse(text) : null;
     if (url === null) return refuse("is not an http or https URL", FORMAT_HINT);
@@ -34,10 +34,10 @@ export function urlsOf(input: Input): URL[] {
       refuse("has credentials", "Send them in a header: -H 'Authorization: Basic …'.");
     return url;
   });
-  if (urls.length === 0) throw new LoadswarmError("USAGE", `${file} has no URL`, FORMAT_HINT);
+  if (urls.length === 0) throw usageError(`${file} has no URL`, FORMAT_HINT);
   if (JSON.stringify(rowsOf(urls)).length > MAX_ROWS_BYTES) refuseSize(file);
   if (originsOf(urls).length > LIMITS.targets)
-    throw new LoadswarmError("USAGE", `${file} has URLs of more than ${LIMITS.targets} origins`, "Split the file.");
+    throw usageError(`${file} has URLs of more than ${LIMITS.targets} origins`, "Split the file.");
   return urls;
 }
 

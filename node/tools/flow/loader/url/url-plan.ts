@@ -1,6 +1,6 @@
 // Builds the plan of a command that was given a URL in place of a file.
 
-import { LoadswarmError } from "../../../../common/errors.ts";
+import { usageError } from "../../../../common/errors.ts";
 import type { SourceValues } from "../../../../loader/options/source-options.ts";
 import { usersOf } from "../../../../loader/overrides.ts";
 import { METHOD_NAME, requestKeysOf } from "../../../../plan/protocols/http.ts";
@@ -17,13 +17,11 @@ const CONNECTION_CLOSE = /^\s*connection\s*:\s*close\s*$/i;
 
 type Written = Record<string, unknown>;
 
-const usage = (message: string, hint: string): LoadswarmError => new LoadswarmError("USAGE", message, hint);
-
 /** Returns the document of a plan that sends one request again and again. */
 export function planOfUrl(url: URL, values: SourceValues): Written {
   // Plans reject credentials too. The error omits the URL, because the output may end up in a log.
   if (url.username !== "" || url.password !== "")
-    throw usage("the URL must not contain credentials", "Send them in a header: -H 'Authorization: Basic …'.");
+    throw usageError("the URL must not contain credentials", "Send them in a header: -H 'Authorization: Basic …'.");
   const closes =
     values["disable-keepalive"] ||
     values["no-connection-reuse"] ||
@@ -44,11 +42,11 @@ export function planNameOf(url: URL): string {
 export function loadOf(values: SourceValues): Written {
   const { rate = null, duration = null, vus = null, connections = null, requests = null } = values;
   if (vus !== null && connections !== null)
-    throw usage("--vus and --connections cannot be used together", "Choose one; each user has one connection.");
+    throw usageError("--vus and --connections cannot be used together", "Choose one; each user has one connection.");
   if (rate !== null && requests !== null && duration !== null)
-    throw usage("--rate, --requests and --duration cannot all be given", "Any two of them decide the third.");
+    throw usageError("--rate, --requests and --duration cannot all be given", "Any two of them decide the third.");
   if (requests !== null && (values["spawn-rate"] ?? null) !== null)
-    throw usage("--spawn-rate cannot be used with --requests", "Give --duration instead.");
+    throw usageError("--spawn-rate cannot be used with --requests", "Give --duration instead.");
   const users = vus ?? (rate === null ? connections : null);
   if (users === null && (rate !== null || requests === null)) {
     const perSecond = rate ?? DEFAULT_RATE;
@@ -67,12 +65,13 @@ export function loadOf(values: SourceValues): Written {
 
 function requestOf(url: URL, values: SourceValues): Written {
   const { body = null, "body-file": bodyFile = null, "payload-size": bodySize = null, timeout = null } = values;
-  if (body !== null && bodyFile !== null) throw usage("--body and --body-file cannot be used together", "Choose one.");
+  if (body !== null && bodyFile !== null)
+    throw usageError("--body and --body-file cannot be used together", "Choose one.");
   if (bodySize !== null && (body ?? bodyFile) !== null)
-    throw usage("only one of --payload-size, --body and --body-file can be used", "Choose one.");
+    throw usageError("only one of --payload-size, --body and --body-file can be used", "Choose one.");
   const method = values.method ?? ((body ?? bodyFile ?? bodySize) === null ? "GET" : "POST");
   if (!METHOD_NAME.test(method))
-    throw usage(`--method ${method} is not supported`, "Name a method other than CONNECT, such as PUT or PURGE.");
+    throw usageError(`--method ${method} is not supported`, "Name a method other than CONNECT, such as PUT or PURGE.");
   const headers = headersOf(values.header ?? []);
   const hasType = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
   if (!hasType && (body === null ? /\.json$/i.test(bodyFile ?? "") : isJson(body)))
@@ -95,7 +94,8 @@ function headersOf(lines: readonly string[]): Record<string, string> {
     if (CONNECTION_CLOSE.test(line)) continue;
     const [, name, value = ""] = /^\s*([^:\s]+)\s*:\s*(.*?)\s*$/s.exec(line) ?? [];
     // The error omits the text, because it may be a token.
-    if (name === undefined) throw usage(`--header number ${i + 1} is not NAME: VALUE`, "Write -H 'Accept: text/html'.");
+    if (name === undefined)
+      throw usageError(`--header number ${i + 1} is not NAME: VALUE`, "Write -H 'Accept: text/html'.");
     const key = name.toLowerCase();
     const before = headers.get(key)?.[1];
     headers.set(key, [name, before === undefined ? value : `${before}${key === "cookie" ? ";" : ","} ${value}`]);
