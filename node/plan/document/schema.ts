@@ -22,6 +22,7 @@ import {
   integer,
   leaf,
   list,
+  oneOf,
   optional,
   readMatch,
   readScalar,
@@ -55,9 +56,8 @@ const ABORTING = struct(
       duration("How long after the start of the run the threshold may first abort it. Default: `0s`."),
     ),
     level: optional(
-      leaf(
-        readMatch(/^(fail|warn)$/, "fail or warn"),
-        { enum: ["fail", "warn"] },
+      oneOf(
+        ["fail", "warn"],
         "With `warn`, a threshold that does not hold is shown in every output, but the run passes. Default: `fail`.",
       ),
     ),
@@ -128,18 +128,16 @@ export const KEYS = {
     }),
   ),
   onMinority: optional(
-    leaf(
-      readMatch(/^(stop|hold)$/, "stop or hold"),
-      { enum: ["stop", "hold"] },
+    oneOf(
+      ["stop", "hold"],
       "What an agent does when it cannot reach a majority of the swarm. `stop` stops its load. `hold` keeps its " +
         "share, so the planned rate may be exceeded. Default: `stop`.",
     ),
   ),
   zones: optional(ZONES),
   precision: optional(
-    leaf(
-      readMatch(/^(normal|high)$/, "normal or high"),
-      { enum: ["normal", "high"] },
+    oneOf(
+      ["normal", "high"],
       "How precisely iterations start. `normal` is accurate to about 1 ms. `high` is accurate to about 0.2 ms and " +
         "costs each agent another 0.2 of a core. Default: `normal`.",
     ),
