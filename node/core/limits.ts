@@ -43,6 +43,11 @@ export const LEASE_RENEWAL_MS = 1000;
 
 /** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;
+/**
+ * This applies instead during a run while members are short of CPU. They then need more than 2 s to agree and acknowledge,
+ * and the arrivals in between would have no owner. With more, two leaves in a row would not fit `SLOW_LEAVE_TIMEOUT_MS`.
+ */
+export const SLOW_ACTIVATION_WINDOWS = 8;
 
 /**
  * A view that only removes lost members takes effect this many windows after its ballot opens. No share shrinks, so the
@@ -300,6 +305,8 @@ export const LEAVE_POLL_MS = 100;
  * A leaving agent gives up its share after this long, even if the other members have not agreed on a view without it.
  */
 export const LEAVE_TIMEOUT_MS = 8000;
+/** This applies instead while members are short of CPU, because an earlier view may take 4 s to take effect. */
+export const SLOW_LEAVE_TIMEOUT_MS = 11_000;
 /**
  * An agent that leaves while it joins stays this long, which is enough for a first link or for a vote that has begun. With
  * less, a run that only it knows, or the share that the vote gives it, could go with it.
@@ -403,7 +410,7 @@ export const DRAIN_MS = 5000;
  * it exits.
  */
 export const DRAIN_GRACE_MS = 4000;
-/** It stays at most this long if only its engine's last report is missing. With `LEAVE_TIMEOUT_MS` that fits the 30 s. */
+/** It stays at most this long if only its engine's last report is missing. With the timeouts above, that fits the 30 s. */
 export const LATE_DRAIN_MS = 15_000;
 /**
  * A run that is due to close waits this much longer for the last report of an agent that is alive. With less, a slow agent

@@ -511,7 +511,14 @@ export class Agreement {
       const mayPass = (change: ViewChange) =>
         isAcceptable(change, this.view, this.#suspicions, this.#requests) && this.#keepsVote(change, voter);
       const excluded = this.#suspicions.excluded();
-      const { wanted, mayOpen } = this.#proposer.propose(this.view, voter, excluded, nowMs, this.slowdown);
+      const { wanted, mayOpen } = this.#proposer.propose(
+        this.view,
+        voter,
+        excluded,
+        nowMs,
+        this.slowdown,
+        this.#needsLease,
+      );
       this.#ballots.vote(
         wanted,
         window,

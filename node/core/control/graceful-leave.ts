@@ -8,6 +8,7 @@ import {
   LEAVE_JOINING_MS,
   LEAVE_POLL_MS,
   LEAVE_TIMEOUT_MS,
+  SLOW_LEAVE_TIMEOUT_MS,
 } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RunRecord } from "../records.ts";
@@ -68,7 +69,7 @@ export class GracefulLeave {
 
   nextMs(nowMs: number): number {
     if (this.#begunMs === NEVER || this.#isDone) return NEVER;
-    if (this.#atMs === NEVER) return Math.min(nowMs + LEAVE_POLL_MS, this.#begunMs + LEAVE_TIMEOUT_MS);
+    if (this.#atMs === NEVER) return Math.min(nowMs + LEAVE_POLL_MS, this.#timeoutAtMs());
     if (nowMs >= this.#atMs && this.#awaitsAdoption(nowMs)) return nowMs + LEAVE_POLL_MS;
     return [this.#atMs, this.#atMs + DRAIN_MS].find((atMs) => nowMs < atMs) ?? this.#atMs + LATE_DRAIN_MS;
   }
@@ -81,8 +82,12 @@ export class GracefulLeave {
     const { untilMs, fromMs } = this.#membership.own();
     if (untilMs !== NEVER) return this.#runs.active(nowMs).length === 0 ? Math.min(untilMs, nowMs) : untilMs;
     if (this.#isStillJoining(nowMs)) return NEVER;
-    const endsNow = fromMs === NEVER || this.#membership.isLastToGo() || nowMs >= this.#begunMs + LEAVE_TIMEOUT_MS;
+    const endsNow = fromMs === NEVER || this.#membership.isLastToGo() || nowMs >= this.#timeoutAtMs();
     return endsNow ? nowMs : NEVER;
+  }
+
+  #timeoutAtMs(): number {
+    return this.#begunMs + (this.#membership.agreement.slowdown.isActive ? SLOW_LEAVE_TIMEOUT_MS : LEAVE_TIMEOUT_MS);
   }
 
   /**

@@ -28,6 +28,11 @@ export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pi
   return levelOf(agent) >= level;
 }
 
+/** Returns true if an agent votes for a view that takes effect as late as `SLOW_ACTIVATION_WINDOWS` says. */
+export function knowsSlowActivation(agent: Pick<ViewMember, "incarnation">): boolean {
+  return levelOf(agent) >= 4;
+}
+
 /** Returns the members of a view that cannot run a plan. */
 export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
   return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);

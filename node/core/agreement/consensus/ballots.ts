@@ -8,11 +8,11 @@ import { assert } from "../../assert.ts";
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
 import {
-  ACTIVATION_WINDOWS,
   BALLOTS_KEPT,
   LOCKED_WINDOWS,
   MAX_SMALL_CHANGE,
   MAX_TIMEOUT_WINDOWS,
+  SLOW_ACTIVATION_WINDOWS,
   TIMEOUT_WINDOWS,
 } from "../../limits.ts";
 import type { Promises } from "../../stable-state.ts";
@@ -123,7 +123,7 @@ export class Ballots {
   /** Merges the votes and locks of a received ballot. Returns true if any of them were new. */
   merge(ballot: Ballot, window: number): boolean {
     const { change, changeDigest, votes, locks } = ballot;
-    if (ballot.ballot > window + 1 || change.fromWindow > ballot.ballot + ACTIVATION_WINDOWS) return false;
+    if (ballot.ballot > window + 1 || change.fromWindow > ballot.ballot + SLOW_ACTIVATION_WINDOWS) return false;
     if (!fits(votes, this.#view.size) || !fits(locks, this.#view.size)) return false;
     const proposal =
       changeDigest === undefined ? this.#proposal(ballot.ballot, change, !isEmpty(locks)) : this.#withDigest(ballot);

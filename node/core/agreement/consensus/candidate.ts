@@ -42,6 +42,7 @@ export function candidateOf(
   excluded: Bitset,
   window: number,
   requests: ViewRequests,
+  leadWindows = ACTIVATION_WINDOWS,
 ): ViewChange | null {
   if (requests.areNone() || window < view.fromWindow) {
     if (isEmpty(excluded)) return null;
@@ -56,7 +57,7 @@ export function candidateOf(
   });
   const someSharesShrink = reweighed.length > 0 || removed.some((position) => !has(excluded, position));
   const joiners = requests.joiners(view);
-  const fromWindow = window + (someSharesShrink || joiners.length > 0 ? ACTIVATION_WINDOWS : LOSS_ACTIVATION_WINDOWS);
+  const fromWindow = window + (someSharesShrink || joiners.length > 0 ? leadWindows : LOSS_ACTIVATION_WINDOWS);
   const added = joiners.map((member) => entryFor(member, fromWindow));
   if (removed.length + reweighed.length + added.length === 0) return null;
   return { fromWindow, removed, added, reweighed };

@@ -1,8 +1,15 @@
 // The proposer decides which view change this agent wants and when it may open a ballot for it.
 
 import type { Bitset, ViewChange } from "../../frame.ts";
-import { MAX_SMALL_CHANGE, OPENING_CYCLE_WINDOWS, windowOf } from "../../limits.ts";
+import {
+  ACTIVATION_WINDOWS,
+  MAX_SMALL_CHANGE,
+  OPENING_CYCLE_WINDOWS,
+  SLOW_ACTIVATION_WINDOWS,
+  windowOf,
+} from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
+import { knowsSlowActivation } from "../../view/levels.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
 import { NO_SLOWDOWN } from "../failure-detector/slowdown.ts";
@@ -44,11 +51,23 @@ export class Proposer {
    * window, may open a ballot. Any member may open one that only removes lost members, because their share of the load
    * is missing and suspicions spread quickly.
    */
-  propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number, slowdown = NO_SLOWDOWN): Proposal {
+  propose(
+    view: AgreedView,
+    self: number,
+    excluded: Bitset,
+    nowMs: number,
+    slowdown = NO_SLOWDOWN,
+    hasRun = false,
+  ): Proposal {
     const window = windowOf(nowMs);
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
-    else if (this.#isStale) this.#candidate = candidateOf(view, excluded, window, this.#requests);
+    else if (this.#isStale) {
+      // A lost member's share is missing until the view takes effect. Older agents ignore a ballot with a longer lead.
+      const isSlow = hasRun && slowdown.isActive && isEmpty(excluded) && view.members.every(knowsSlowActivation);
+      const leadWindows = isSlow ? SLOW_ACTIVATION_WINDOWS : ACTIVATION_WINDOWS;
+      this.#candidate = candidateOf(view, excluded, window, this.#requests, leadWindows);
+    }
     this.#isStale = false;
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
