@@ -116,16 +116,17 @@ export class Testbed {
     });
   }
 
-  /** Waits until the newest second's worth of a run's requests is complete, and comes from all of these agents alone. */
+  /**
+   * Waits until the newest second has the whole rate, from all of these agents alone. It goes by the time of the requests
+   * and not by their numbers, because an agent sends a late arrival in the place of a newer one.
+   */
   async untilCarriedBy(run: string, agents: readonly Agent[]): Promise<void> {
     const sinceMs = Date.now();
     await this.cluster.until(`${agents.map(({ name }) => name).join(", ")} carry the whole rate`, async () => {
       const hits = this.target.hits(run).filter(({ atMs }) => atMs > sinceMs);
-      // The very last arrivals may still be on their way.
-      const last = Math.max(...hits.map(({ k }) => k)) - RATE / 5;
-      const second = hits.filter(({ k }) => k > last - RATE && k <= last);
+      const second = hits.filter(({ atMs }) => atMs >= hits.at(-1)!.atMs - 1000);
       const senders = new Set(second.map(({ from }) => from));
-      return second.length === RATE && senders.size === agents.length && agents.every(({ ip }) => senders.has(ip));
+      return second.length >= RATE && senders.size === agents.length && agents.every(({ ip }) => senders.has(ip));
     });
   }
 
