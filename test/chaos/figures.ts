@@ -69,6 +69,15 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
   return repeated;
 }
 
+/** Returns the requests that came on time, or in whose place their agent sent an older one (node/plan/schedule/late-backlog.ts). */
+export function onTime(hits: readonly Hit[], startMs: number, rate: number): Hit[] {
+  const dueMs = ({ k }: Hit): number => startMs + (k * 1000) / rate;
+  const periodOf = ({ from }: Hit, atMs: number): string => `${from} ${Math.floor(atMs / PERIOD_MS)}`;
+  const late = hits.filter((hit) => hit.atMs - dueMs(hit) > ON_TIME_MS - PERIOD_MS);
+  const lateAt = new Set(late.flatMap((hit) => [periodOf(hit, hit.atMs), periodOf(hit, hit.atMs - PERIOD_MS)]));
+  return hits.filter((hit) => Math.abs(hit.atMs - dueMs(hit)) < ON_TIME_MS || lateAt.has(periodOf(hit, dueMs(hit))));
+}
+
 export interface Recovery {
   /** The time from `fromMs` until every later second is full, or null if the last second is not full. */
   readonly ms: number | null;
@@ -78,7 +87,7 @@ export interface Recovery {
 
 /**
  * Measures how well the arrivals due in an interval kept to the schedule. Each arrival counts once, and only if it was
- * on time, or if its agent sent an older arrival in its place (node/plan/schedule/late-backlog.ts).
+ * on time.
  */
 export function recovery(
   hits: readonly Hit[],
@@ -91,14 +100,7 @@ export function recovery(
   const from = Math.max(0, Math.ceil(((fromMs - startMs) * rate) / 1000));
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
-  const periodOf = ({ from: sender }: Hit, atMs: number): string => `${sender} ${Math.floor(atMs / PERIOD_MS)}`;
-  const late = hits.filter(({ atMs, k }) => atMs - dueMs(k) > ON_TIME_MS - PERIOD_MS);
-  const lateAt = new Set(late.flatMap((hit) => [periodOf(hit, hit.atMs), periodOf(hit, hit.atMs - PERIOD_MS)]));
-  for (const hit of hits) {
-    const { atMs, k } = hit;
-    const isKept = atMs - dueMs(k) < ON_TIME_MS || lateAt.has(periodOf(hit, dueMs(k)));
-    if (k >= from && k < to && isKept) kept[k - from] = 1;
-  }
+  for (const { k } of onTime(hits, startMs, rate)) if (k >= from && k < to) kept[k - from] = 1;
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { twice } from "../chaos/figures.ts";
+import { onTime, twice } from "../chaos/figures.ts";
 import { untilFullPace } from "../chaos/full-pace.ts";
 import { NginxTarget } from "../chaos/nginx-log.ts";
 import { longestStall } from "../chaos/run-scenario.ts";
@@ -23,8 +23,7 @@ const CALM_S = 4;
 const [KILL_S, LOSS_S, END_S] = [5, 18, 24];
 /** The delaying proxy accepts connections for a dead agent, so the bound is that for a silent one. */
 const TAKEOVER_S = 8;
-/** The next four bounds are those of the chaos tests. A later request counts as missing. */
-const ON_TIME_MS = 1000;
+/** The next three bounds are those of the chaos tests. */
 /** At most this much of the agents' measured wait for a core is excused in a second. */
 const MAX_EXCUSED_MS = 50;
 /** A failed attempt is repeated only if a timer thread saw the host stall for longer than `STALL_MS`. */
@@ -88,8 +87,7 @@ async function measure(): Promise<void> {
 function assertShares({ byZone, startMs }, fromS: number, toS: number, zones = ZONES): string {
   let worst = 0;
   for (const zone of zones) {
-    const onTime = byZone[zone].filter(({ atMs, k }) => Math.abs(atMs - startMs - (1000 * k) / RATE) < ON_TIME_MS);
-    const bySecond = Map.groupBy(onTime, ({ k }) => Math.floor(k / RATE));
+    const bySecond = Map.groupBy(onTime(byZone[zone], startMs, RATE), ({ k }) => Math.floor(k / RATE));
     const planned = (RATE * WEIGHTS[zone]) / 100;
     for (let second = fromS; second < toS; second++) {
       const [excess, atMs] = [(bySecond.get(second)?.length ?? 0) - planned, startMs + 1000 * second];
