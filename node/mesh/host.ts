@@ -15,6 +15,7 @@ import { createLibp2p } from "libp2p";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { PeerRecords } from "./peer-records.ts";
+import { writeWhole } from "./whole-writes.ts";
 import { withSafeWindowUpdates } from "./window-updates.ts";
 import { readBeforeClosing } from "./write-errors.ts";
 
@@ -109,6 +110,7 @@ export async function createHost(
   // The gater is the only place where libp2p hands out the socket of every connection.
   const checkEncrypted = (peer: PeerId, connection: MultiaddrConnection): boolean => {
     readBeforeClosing(connection);
+    writeWhole(connection);
     return isRefused(peer.toString());
   };
   const datastore = new PeerRecords();

@@ -69,13 +69,15 @@ def send_soon(message: Message) -> None:
     """Keeps the order of messages, but like Locust's sockets lets no other greenlet run before it returns."""
     import gevent
 
-    if not _unsent:
+    line = _line(message)
+    with suppress(OSError):
+        line = line if _unsent else line[os.write(_OUT, line) :]
+    if line and not _unsent:
         gevent.spawn(_flush)
-    _unsent.extend(_line(message))
+    _unsent.extend(line)
 
 
 def say_alive() -> None:
-    """Sends a sign of life without letting another greenlet run, or nothing if that is not possible now."""
-    if not _unsent and not getattr(_lock, "locked", bool)():
-        with suppress(OSError):
-            os.write(_OUT, b'{"kind":"alive"}\n')
+    """Sends a sign of life without letting another greenlet run, or nothing if earlier messages are still unsent."""
+    if not _unsent:
+        send_soon({"kind": "alive"})
