@@ -23,7 +23,7 @@ export const INCLUDE = flag(
   "include",
   "repeated",
   "GLOB",
-  "also give the agents these files, which the code of a .py or .jmx test reads; may be repeated",
+  "also give the agents these files, which the code of a test reads; may be repeated",
 );
 
 export const MASTER_KIND = flag(
