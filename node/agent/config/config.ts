@@ -67,6 +67,8 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly allowScripts?: boolean;
   /** If true, a program such as Python gets this process's variables and working directory, as it does for `run`. */
   readonly isPythonLocal?: boolean;
+  /** A locustfile gets these variables of this process, even if they hold secrets. */
+  readonly sharedVariables?: readonly string[];
   /** The process that runs one script may use this much memory. Null means a share of the container's memory. */
   readonly scriptMemoryBytes?: number | null;
   /** Each file in this directory is one secret, which is named after the file. */
@@ -181,7 +183,8 @@ function checkPrograms(config: AgentConfig): Programs {
   const entries = Object.entries(programsIn(config)).flatMap(([name, named]) => {
     if (!named) return [];
     const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === name)!;
-    return [[name, { path: tool.findProgram!(named, process.env), isLocal: !!config.isPythonLocal }]];
+    const { isPythonLocal: isLocal = false, sharedVariables = [] } = config;
+    return [[name, { path: tool.findProgram!(named, process.env), isLocal, sharedVariables }]];
   });
   return Object.fromEntries(entries);
 }

@@ -128,6 +128,13 @@ export const AGENT = [
     default: false,
     help: "give those programs this agent's variables and working directory, as the agents of run do",
   },
+  {
+    name: "share-env",
+    type: "list",
+    default: [],
+    value: "NAME,…",
+    help: "give locustfiles these variables of this agent, even if they hold secrets",
+  },
   MAX_FILES_SIZE,
   {
     name: "state-dir",

@@ -94,6 +94,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     allowScripts: values["allow-scripts"],
     ...programsIn(values),
     isPythonLocal: values["local-python"],
+    sharedVariables: values["share-env"],
     secretsDir: values["secrets-dir"],
     ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
     scriptMemoryBytes: values["script-memory"],

@@ -7,6 +7,7 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
 import { durationMs } from "../../../node/plan/schedule/duration.ts";
 import { vusAt } from "../../../node/plan/schedule/vu-time.ts";
+import { REPLACEABLE, withOwn } from "../../../node/tools/locust/plan/variables.ts";
 import "../../../node/tools/table.ts";
 
 const parse = (locust, rest = {}) =>
@@ -57,4 +58,21 @@ it("refuses what an agent could not run or write", () => {
 it("the image has the Locust that CI tests", () => {
   const pinOf = (file) => /locust==[\d.]+/.exec(readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8"))[0];
   assert.equal(pinOf("Dockerfile"), pinOf(".ci/run"));
+});
+
+it("gives a file no secret of the agent that its operator has not shared, whatever the plan names", () => {
+  const secrets = {
+    LOADSWARM_SWARM_KEY: "a",
+    LOADSWARM_TOKEN: "a",
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: "a",
+    OTEL_EXPORTER_OTLP_HEADERS: "a",
+    K6_PROMETHEUS_RW_HTTP_HEADERS: "a",
+    DB_PASSWORD: "a",
+    DATABASE_URL: "postgres://ann:a@db/shop",
+  };
+  const [own, names] = [{ ...secrets, TENANT: "blue" }, Object.keys(secrets)];
+  const planned = { [REPLACEABLE]: Object.keys(own).join(" "), DB_PASSWORD: "user" };
+  const variables = { TENANT: "blue", DB_PASSWORD: "user" };
+  assert.deepEqual(withOwn(planned, own, []), { variables, withheld: names.slice(2) });
+  assert.deepEqual(withOwn(planned, own, names), { variables: own, withheld: [] });
 });
