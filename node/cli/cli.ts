@@ -68,7 +68,7 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
     onInterrupt: (...all) => bare.onInterrupt(...all),
   };
   try {
-    const [name, ...rest] = argv;
+    const [name, ...rest] = argv[0] === "help" ? [...argv.slice(1), "--help"] : argv;
     const ofTools = toolCommands();
     if (name === undefined || name === "help" || name === "--help" || name === "-h") {
       io.stdout.write(overallHelp(COMMAND_SPECS, ofTools));

@@ -50,6 +50,33 @@ test("the help lists every command, and each command's help lists all of its opt
   }
 });
 
+test("help COMMAND is that command's help, and refuses a command that does not exist", async () => {
+  for (const words of [["run"], ["up"], ["k6", "run"], ["artillery"], ["jmeter"]]) {
+    const help = await runCli(["help", ...words]);
+    assert.deepEqual(help, await runCli([...words, "--help"]));
+    assert.ok(help.code === 0 && help.out.includes(`loadswarm ${words.join(" ")}`), help.out + help.err);
+  }
+  assert.match((await runCli(["help", "statsu"])).err, /Did you mean: loadswarm status/);
+});
+
+test("the help of run has its most used options on the first screen, and no line for a variant of a flag", async () => {
+  const { out } = await runCli(["run", "--help"]);
+  const screen = out.slice(0, out.indexOf("Examples:")).split("\n");
+  assert.ok(screen.length <= 24 && screen.every(({ length }) => length <= 80), screen.join("\n"));
+  assert.match(screen.join("\n"), /--rate R[^]*--allow-target[^]*--html/);
+  assert.match(out, /^ {2}-k, --insecure .* --insecure-skip-tls-verify$/m);
+  assert.doesNotMatch(out, /^ {2}--insecure-skip-tls-verify/m);
+});
+
+test("every released flag is still accepted, with or without a value as before", async () => {
+  const released = JSON.parse(readFileSync(new URL("args/released-flags.json", import.meta.url), "utf8"));
+  for (const [name, flags] of Object.entries(released)) {
+    // Each placeholder is a value that would be an unknown option if its flag no longer took one.
+    const { code, out, err } = await runCli([name, ...flags.replaceAll("VALUE", "-9").split(" "), "--help"]);
+    assert.ok(code === 0 && out.startsWith(`loadswarm ${name}:`), err);
+  }
+});
+
 test("--version prints the package's version", async () => {
   const { version } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
   assert.deepEqual(await runCli(["--version"]), { code: 0, out: `${version}\n`, err: "" });
@@ -69,6 +96,7 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
     104,
     /unknown option --dettach for publish\n {2}Did you mean --detach\?/,
   ],
+  ["--to for run", ["run", plan, "--to", DEAD], 104, /To run on a swarm, use loadswarm publish/],
   ["a missing argument", ["publish"], 104, /publish needs PLAN\|SCRIPT\|URL\n/],
   [
     "a missing file",

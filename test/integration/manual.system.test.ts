@@ -28,7 +28,7 @@ it("every command in the manual exists and has the options that are shown", asyn
     const { stdout, code } = await loadswarm(...name.split(" "), "--help");
     assert.equal(code, 0, name);
     for (const flag of own.join(" ").match(/(?<= )--[a-z-]+/g) ?? [])
-      assert.ok(stdout.includes(`${flag} `), `${name} has no ${flag}`);
+      assert.ok(stdout.split(/[\s;]/).includes(flag), `${name} has no ${flag}`);
   }
 });
 

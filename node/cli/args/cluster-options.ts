@@ -117,5 +117,10 @@ export const FOR_JOBS = [
     "own-run",
     "for Jobs: wait 15 s for an agent, and let a signal also stop a run that an earlier command with this --key started",
   ),
-  flag("env-prefix", "string", "PREFIX", "for Jobs: treat each variable PREFIXNAME of the system as -e NAME=VALUE"),
+  flag(
+    "env-prefix",
+    "string",
+    "PREFIX",
+    "for Jobs: pass the variables with this prefix to the test, without the prefix",
+  ),
 ] as const;

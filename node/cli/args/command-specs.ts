@@ -1,4 +1,4 @@
-// Defines every command with its arguments and options. The parser, the help and docs/cli.md are generated from this
+// Defines every command with its arguments and options. The parser, the help and the manual are generated from this
 // table.
 
 import {
@@ -43,8 +43,9 @@ export const COMMAND_SPECS = {
     options: AGENT,
   },
   run: {
-    summary: "run a plan, k6 script, locustfile or Artillery file, or load a URL, on this machine",
+    summary: "load a URL, or run a plan or another tool's file, on this machine",
     positionals: [SOURCE_ARGUMENT],
+    mostUsed: "rate duration vus connections requests env allow-target html json ui dry-run".split(" "),
     examples: [
       ["loadswarm run http://localhost:8080/ --rate 200 -d 30s", "Send 200 requests per second for 30 seconds."],
       ["loadswarm run http://localhost:8080/ -c 50 -n 10000", "Send 10,000 requests over 50 connections."],
@@ -54,6 +55,7 @@ export const COMMAND_SPECS = {
         "loadswarm run script.js -e HOST=shop.test --allow-target shop.test",
         "Run a k6 script against another machine.",
       ],
+      ["loadswarm publish plan.yaml --to k8s://loadswarm", "To run on a swarm, use publish in place of run."],
     ],
     options: [
       ...SOURCE,
@@ -63,7 +65,7 @@ export const COMMAND_SPECS = {
         name: "ui",
         type: "boolean",
         default: false,
-        help: "serve the console on a free port and print its address; at a terminal it stays open after the run",
+        help: "serve the console and print its address; at a terminal it stays open after the run",
         flagOnly: true,
       },
       ...ENGINE,
@@ -74,8 +76,9 @@ export const COMMAND_SPECS = {
     ],
   },
   publish: {
-    summary: "publish what run takes to a swarm and follow the run",
+    summary: "run a test on a swarm, and follow the run",
     positionals: [SOURCE_ARGUMENT],
+    mostUsed: "to rate duration vus env detach html json junit dry-run".split(" "),
     examples: [
       ["loadswarm publish plan.yaml --junit results.xml", "Run a plan on the swarm of the agent on this machine."],
       [
@@ -228,7 +231,7 @@ export const COMMAND_SPECS = {
   down: DOWN,
   job: JOB,
   validate: {
-    summary: "check what run takes and describe the load it will generate",
+    summary: "check a test and describe its load, as run --dry-run does",
     positionals: [{ name: "PLAN|SCRIPT", required: true }],
     flagsOnly: LOAD,
     options: [...LOAD, ...INPUTS, ...SCRIPT_OPTIONS, JSON_FLAG],

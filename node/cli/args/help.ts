@@ -8,17 +8,28 @@ import type { CommandSpec } from "./options.ts";
 
 const EXAMPLES = [
   ["loadswarm run http://localhost:8080/ --rate 50 -d 30s", "Load one URL with 50 requests per second."],
-  ["loadswarm init plan.yaml && loadswarm run plan.yaml", "Write a plan with thresholds, and run it."],
-  ["loadswarm run script.js --html report.html", "Run a k6 script, and write a report with charts."],
+  ["loadswarm k6 run script.js", "Put loadswarm in front of your k6, locust, artillery or jmeter command."],
+  ["loadswarm up k8s://load --image IMAGE --allow-target shop.example.com", "Start a swarm of agents in Kubernetes."],
+  ["loadswarm k6 run script.js --to k8s://load", "Add --to, and the same test runs on that swarm."],
 ] as const;
 
 /** What a newcomer needs comes first. A command that no group names is listed in the last one. */
 const commandGroups = (ofTools: readonly string[]): (readonly [title: string, names: readonly string[]])[] => [
-  ["Get started", ["run", "init", "debug", "validate", "demo"]],
-  ["Run a test of another tool, with that tool's command line", ofTools],
+  ["Run the test that you have, here or with --to on a swarm", ofTools],
+  ["Write and run a test", ["run", "init", "convert", "debug", "validate", "demo"]],
+  ["Run a swarm in Kubernetes", ["up", "job", "down"]],
+  ["Run a swarm on your own machines", ["agent", "keygen", "plan-capacity"]],
+  ["Use a swarm, which --to names", ["publish", "console", "status", "watch", "scale", "stop"]],
   ["Look at results", ["report", "compare", "breakpoint"]],
-  ["Use a swarm of machines", ["agent", "publish", "watch", "status", "scale", "stop", "keygen", "plan-capacity"]],
 ];
+
+/** Each key is another way to say an option. The help gives it on that option's line, after these words. */
+const VARIANTS = new Map<string, readonly [option: string, words: string]>([
+  ["insecure-skip-tls-verify", ["insecure", "a script also takes"]],
+  ["no-connection-reuse", ["disable-keepalive", "for a URL or a script, also"]],
+  ["iterations", ["requests", "for a script, use"]],
+  ["target-url", ["target", "to fill in only a missing target, use"]],
+]);
 
 type Commands = Readonly<Record<string, Pick<CommandSpec, "summary">>>;
 
@@ -41,13 +52,12 @@ export function overallHelp(own: Commands, ofTools: Commands): string {
     "Usage: loadswarm COMMAND [ARGUMENTS] [OPTIONS]",
     "",
     "Examples:",
-    ...EXAMPLES.flatMap(([line, purpose]) => [`  # ${purpose}`, `  ${line}`]),
+    ...EXAMPLES.flatMap(exampleLines),
     "",
     ...groups,
     "Load goes only to this machine until you name a host with --allow-target.",
-    "Run loadswarm COMMAND --help for the options of a command. Most can also be set",
-    "in LOADSWARM_<OPTION> variables or in --config FILE. Flags override variables,",
-    "which override the file.",
+    "loadswarm help COMMAND lists the options of a command. Most can also be set in",
+    "LOADSWARM_<OPTION> variables or in --config FILE.",
     "",
   ].join("\n");
 }
@@ -57,23 +67,37 @@ export function commandHelp(name: string, commandSpec: CommandSpec, common: read
   const { own, groups } = grouped(commandSpec);
   const sections: Group[] =
     own.length === 0 ? [...groups, ["Common options", common]] : [["Options", [...own, ...common]], ...groups];
-  const examples = (commandSpec.examples ?? []).flatMap(([line, purpose]) => [`  # ${purpose}`, `  ${line}`]);
+  const { summary, options, examples = [], mostUsed = [] } = commandSpec;
+  const find = (wanted: string | undefined) => options.find((spec) => spec.name === wanted);
+  const isVariant = (spec: OptionSpec): boolean => find(VARIANTS.get(spec.name)?.[0]) !== undefined;
+  const whole = (spec: OptionSpec): string => {
+    const value = defaultText(spec);
+    const variants = options.filter((other) => VARIANTS.get(other.name)?.[0] === spec.name);
+    const others = variants.map((other) => `; ${VARIANTS.get(other.name)![1]} ${flagText(other)}`);
+    return `${spec.help}${value === null ? "" : ` (default: ${value})`}${others.join("")}`;
+  };
+  const firstClause = ({ help }: OptionSpec): string => help.split(/;| \(/)[0]!;
+  const section = (title: string, lines: readonly string[]) => (lines.length === 0 ? [] : [`${title}:`, ...lines, ""]);
+  const first = mostUsed.map((each) => find(each)!);
   return [
-    `loadswarm ${name}: ${commandSpec.summary}`,
+    ...wrapped(`loadswarm ${name}: ${summary}`, 80),
     "",
-    ...(examples.length === 0 ? [] : ["Examples:", ...examples, ""]),
     `Usage: ${usageText(name, commandSpec)}`,
     "",
-    ...sections.flatMap(([title, specs]) => [`${title}:`, ...optionLines(specs), ""]),
+    ...section("Most used options (the full list follows the examples)", optionLines(first, firstClause)),
+    ...section("Examples", examples.flatMap(exampleLines)),
+    ...sections.flatMap(([title, specs]) => {
+      const listed = specs.filter((spec) => !isVariant(spec));
+      return section(title, optionLines(listed, whole));
+    }),
   ].join("\n");
 }
 
-function optionLines(specs: readonly OptionSpec[]): string[] {
+const exampleLines = ([line, purpose]: readonly [string, string]): string[] => [`  # ${purpose}`, `  ${line}`];
+
+function optionLines(specs: readonly OptionSpec[], textOf: (spec: OptionSpec) => string): string[] {
   const width = Math.max(...specs.map((spec) => flagText(spec).length));
-  return specs.map((spec) => {
-    const value = defaultText(spec);
-    return `  ${flagText(spec).padEnd(width)}  ${spec.help}${value === null ? "" : ` (default: ${value})`}`;
-  });
+  return specs.map((spec) => `  ${flagText(spec).padEnd(width)}  ${textOf(spec)}`);
 }
 
 /** Returns a command's usage line, such as `loadswarm watch [RUN] [OPTIONS]`. */

@@ -20,7 +20,9 @@ export interface CommandSpec {
     readonly isRepeated?: true;
   }[];
   readonly options: readonly OptionSpec[];
-  /** The help begins with these command lines, each with what it does. */
+  /** The help begins with the options of these names, each with only the first clause of its text. */
+  readonly mostUsed?: readonly string[];
+  /** The help shows these command lines, each with what it does. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
   /** In this command, these options are flags only. Their variables and config entries are meant for another. */
   readonly flagsOnly?: readonly OptionSpec[];
@@ -133,7 +135,8 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       const ours = ELSEWHERE.get(token.rawName);
       const meant = ours !== undefined && byName.has(ours) ? ours : near;
       const usual = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
-      const hint = token.name === "allow-target" && byName.has("to") ? allowTargetHint(argv) : usual;
+      const ofRun = token.name === "to" && command === "run" ? "To run on a swarm, use loadswarm publish." : usual;
+      const hint = token.name === "allow-target" && byName.has("to") ? allowTargetHint(argv) : ofRun;
       throw new FlagError(token.rawName, `unknown option ${token.rawName} for ${command}`, hint, { isUnknown: true });
     }
     const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));

@@ -7,8 +7,8 @@ import { call, fetchSummary } from "../../client/client.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { isFailing } from "../../summary/exit-code.ts";
-import { hasEnded } from "../../summary/exit-code.ts";
+import { hasEnded, isFailing } from "../../summary/exit-code.ts";
+import { verdictOf } from "../../summary/verdict.ts";
 import type { Invocation } from "../invocation.ts";
 import { chartLine, evaluateSpans } from "../local/demo-chart.ts";
 import * as demo from "../local/demo-plan.ts";
@@ -78,6 +78,7 @@ async function runDemo(
     throw new LoadswarmError("INTERNAL", "the agent accepted the plan but returned no start time", "");
   }
   print(`run ${run}: ${demo.RATE_PER_SECOND}/s for ${demo.DURATION_S} s, published to ${first.name}\n`);
+  print(demo.ANNOUNCEMENT);
   const hits = await watchTarget(target.url, Date.parse(startsAt), print, [
     { atS: demo.KILL_AT_S, note: `${first.name}, which accepted the plan, killed`, trigger: () => first.kill() },
     { atS: demo.JOIN_AT_S, note: "agent-4 started", trigger: () => start(4, [survivor.listen]) },
@@ -178,14 +179,15 @@ function evaluate(
     print(`\ndemo failed: ${problems.join("; ")}`);
     return spans.every((span) => span.held) ? EXIT.internal : EXIT.rateNotMet;
   }
-  const failed = summary.thresholds.some(isFailing);
-  const tooBusy = spans.some((span) => span.droppedLate > 0);
-  print(
-    failed
-      ? "\ndemo failed: a threshold failed"
-      : `\nthe rate held${tooBusy ? ", except where this machine was too busy" : ""}`,
-  );
-  return failed ? EXIT.thresholdsFailed : EXIT.pass;
+  if (summary.thresholds.some(isFailing)) {
+    print("\ndemo failed: a threshold failed");
+    return EXIT.thresholdsFailed;
+  }
+  const { lost, scheduled } = summary.iterations;
+  const except = spans.some((span) => span.droppedLate > 0) ? ",\nexcept where this machine was too busy" : "";
+  print(`\nThe kill cost ${lost} of ${scheduled} iterations, and the run's verdict is ${verdictOf(summary).word}.`);
+  print(`demo passed: the rate held before the kill and after the takeover${except}`);
+  return EXIT.pass;
 }
 
 async function statsOf(url: string): Promise<TargetStats> {

@@ -22,6 +22,11 @@ export const TOLERANCE = 0.03;
 /** A span's rate may be too low by this fraction if the missing arrivals were dropped and counted as late. */
 export const MAX_LATE = 0.1;
 
+export const ANNOUNCEMENT = `At ${KILL_AT_S} s one of the ${AGENTS} agents is killed. Its share of the load is missing until the
+others take over, which takes up to 3 s. The summary counts that loss, so expect
+the verdict INCOMPLETE. The demo passes if the rate is back after the takeover.
+`;
+
 export function demoPlan(target: string): string {
   return JSON.stringify({
     name: "demo",

@@ -14,7 +14,7 @@ export const LOAD = [
     "length of the run, such as 90s, 5m or forever; overrides a plan (default for a URL: 10s)",
     { short: "d", min: 1 },
   ),
-  option("vus", "integer", "N", "run N virtual users in all, instead of a rate or of the plan's executors", {
+  option("vus", "integer", "N", "run N virtual users in all; replaces a rate or the plan's executors", {
     short: "u",
     min: 1,
   }),

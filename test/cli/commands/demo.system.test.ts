@@ -14,7 +14,7 @@ test("the demo starts regardless of agent settings in the environment", async ()
   });
   const running = runCli(["demo"], io);
   const hasEnded = running.then(() => true);
-  while (!io.stdout.text.includes("published to") && !(await Promise.race([hasEnded, sleep(50, false)])));
+  while (!io.stdout.text.includes("the verdict INCOMPLETE") && !(await Promise.race([hasEnded, sleep(50, false)])));
   io.interrupt();
   const { code, err } = await running;
   assert.equal(code, 130, err);
