@@ -116,13 +116,13 @@ function overview(agent: Agent): Markup[] {
     ]);
   const hidden = members.length - memberRows.length;
   return [
-    html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
+    html`<h1>loadswarm</h1><p class="faint">a swarm of ${members.length}, as ${self} sees it</p>`,
     ...troublesOf(agent).map((text) => html`<p class="bad">${text}</p>`),
     ...(runs.length === 0
       ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
       : []),
     ...table("Runs", ["run", "plan", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),
-    ...(hidden > 0 ? [html`<p class="run">and ${hidden} more</p>`] : []),
+    ...(hidden > 0 ? [html`<p class="faint">and ${hidden} more</p>`] : []),
   ];
 }

@@ -1,135 +1,134 @@
-// Draws a line chart over the time of a run. The chart is SVG without scripts, because many CI servers block scripts.
+// Describes a line chart, and draws it for the HTML reports. It is SVG without scripts, because many CI servers block
+// scripts. The console draws the same description with uPlot.
 
-import { formatDuration } from "../plan/syntax/units.ts";
 import { html, type Markup } from "./markup.ts";
+import { clock } from "./words.ts";
+
+/** Each colour is a variable of the style sheet. */
+export type Colour = "blue" | "green" | "amber" | "red" | "purple" | "faint";
 
 export interface Line {
   readonly name: string;
-  /** The CSS class that styles the line. */
-  readonly className: string;
-  /** The line has one value per interval, which is null if nothing was measured. */
+  readonly colour: Colour;
+  /** A value is null if nothing was measured. */
   readonly values: readonly (number | null)[];
+  readonly isDashed?: boolean;
+  readonly isFilled?: boolean;
 }
 
-export interface Chart {
+export interface Mark {
+  readonly atS: number;
+  /** The label is drawn in the chart, and the text explains it below. */
+  readonly label: string;
+  readonly text: string;
+  readonly colour: Colour;
+}
+
+export interface Band {
+  readonly fromS: number;
+  readonly toS: number;
+  readonly colour: Colour;
+}
+
+export interface ChartProps {
   readonly title: string;
-  /** The start of each interval in seconds since the start of the run, in ascending order. */
+  /** The time of each point in seconds since the start of the run, in ascending order. */
   readonly atS: readonly number[];
   readonly lines: readonly Line[];
-  /** Formats a value with its unit. */
-  readonly format: (value: number) => string;
-  /** The generator's verdict for each interval, or null if it was `ok`. The verdict is also used as a CSS class. */
-  readonly marks: readonly (string | null)[];
-  /** These are drawn as vertical lines. */
-  readonly events?: readonly ChartEvent[];
-  /** If true, the values are integers and the axis gets no fractional ticks. */
-  readonly isInteger?: true;
-  /** With these ids, each interval is a run of length 1, and the axis counts runs. */
-  readonly runs?: readonly string[];
+  readonly marks?: readonly Mark[];
+  readonly bands?: readonly Band[];
+  readonly isInteger?: boolean;
+  /** If true, `atS` has the numbers of runs instead of seconds. */
+  readonly isOverRuns?: boolean;
+  /** With this function, `atS` has loads, which it formats. Only the HTML report of a breakpoint has such a chart. */
+  readonly formatLoad?: (load: number) => string;
+  format(value: number): string;
 }
 
-export interface ChartEvent {
-  readonly atS: number;
-  /** The legend names each kind once. The kind is also a CSS class. */
-  readonly kind: keyof typeof EVENT_NAMES;
-  readonly text: string;
-}
+export const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 86_400, 604_800];
 
-const EVENT_NAMES = {
-  joined: "agent joined",
-  left: "agent left",
-  lost: "agent lost",
-  scaled: "load changed",
-  worse: "worse from here on",
-  better: "better from here on",
-};
-
-const WIDTH = 960;
-const HEIGHT = 200;
-const LEFT = 70;
-const RIGHT = 26;
-const TOP = 10;
-const BOTTOM = 24;
-
+/** Places are percentages of the plot, so that a chart fits any width while its labels keep their size. */
+const FULL = 100;
 const MAX_VALUE_TICKS = 4;
-const MAX_TIME_TICKS = 10;
-const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
+/** This many labels of times, and of marks, fit side by side on a phone. */
+const MAX_LABELS = 5;
 
-/** Draws the chart. Hovering over an interval shows its values in a tooltip. */
-export function lineChart({ title, atS, lines, format, marks, events = [], isInteger, runs }: Chart): Markup {
-  const widthS = intervalS(atS);
-  const endS = atS.at(-1)! + widthS;
+/** Draws the chart. Hovering over a point shows its values in a tooltip. */
+export function lineChart(chart: ChartProps): Markup {
+  const { title, atS, lines, format, marks = [], bands = [], isInteger, isOverRuns, formatLoad } = chart;
+  const place = formatLoad ?? (isOverRuns ? (at: number): string => `run ${at}` : clock);
+  const isOverTime = place === clock;
+  const first = isOverRuns ? atS[0]! : 0;
+  const span = Math.max(1, atS.at(-1)! - first);
   const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
   const step = Math.max(valueStep(max), isInteger ? 1 : 0);
   const top = step * Math.max(1, Math.ceil(max / step));
-  const x = (seconds: number): number => rounded(LEFT + (seconds / endS) * (WIDTH - LEFT - RIGHT));
-  const y = (value: number): number => rounded(TOP + (1 - value / top) * (HEIGHT - TOP - BOTTOM));
-  const timeStep = TIME_STEPS_S.find((each) => endS / each <= MAX_TIME_TICKS) ?? endS;
-  const values = multiples(step, top).map((value) => {
-    const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${format(value)}</text>`;
-    return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}"/>${text}`;
-  });
-  const ticks = multiples(timeStep, endS).flatMap((at): [number, string][] => {
-    if (runs === undefined) return [[at, formatDuration(at * 1000)]];
-    return at < endS ? [[at + 0.5, `run ${at + 1}`]] : [];
-  });
-  const times = ticks.map(([at, text]) => html`<text class="time" x="${x(at)}" y="${HEIGHT - 6}">${text}</text>`);
-  const paths = lines.map(
-    ({ className, values }) => html`<path class="${className}" d="${pathOf(values, atS, widthS, x, y)}"/>`,
-  );
-  const intervals = atS.map((from, i) => {
-    const texts = lines
-      .map(({ name, values }) => `${name} ${values[i] === null ? "-" : format(values[i]!)}`)
-      .join(", ");
-    const width = rounded(x(from + widthS) - x(from));
-    const box = html`<rect x="${x(from)}" width="${width}" y="${TOP}" height="${y(0) - TOP}"/>`;
-    const mark = marks[i] ?? null;
-    const happened = events.filter((event) => event.atS >= from && event.atS < from + widthS).map(({ text }) => text);
-    const note = [...(mark === null ? [] : [`generator ${mark}`]), ...happened].map((text) => `, ${text}`).join("");
-    const tooltip = html`<title>${runs?.[i] ?? formatDuration(from * 1000)}: ${texts}${note}</title>`;
-    return html`<g class="interval ${mark ?? ""}">${tooltip}${box}</g>`;
-  });
-  const shown = events.filter((event) => event.atS <= endS);
-  const rules = shown.map((event) => html`<path class="event ${event.kind}" d="M${x(event.atS)} ${TOP}V${y(0)}"/>`);
-  const swatch = (shape: Markup): Markup => html`<svg viewBox="0 0 20 8">${shape}</svg>`;
-  const legend = [
-    ...lines.map(
-      ({ name, className }) => html`<span>${swatch(html`<path class="${className}" d="M1 4H19"/>`)} ${name}</span>`,
-    ),
-    ...[...new Set(marks)]
-      .filter((mark) => mark !== null)
-      .map(
-        (mark) => html`<span class="${mark}">${swatch(html`<rect width="20" height="8"/>`)} generator ${mark}</span>`,
-      ),
-    ...[...new Set(shown.map(({ kind }) => kind))].map(
-      (kind) => html`<span>${swatch(html`<path class="event ${kind}" d="M10 -2V10"/>`)} ${EVENT_NAMES[kind]}</span>`,
-    ),
+  const x = (at: number): number => rounded(FULL * Math.min(1, Math.max(0, (at - first) / span)));
+  const y = (value: number): number => rounded(FULL * (1 - value / top));
+  const box = (from: number, to: number): Markup => html`x="${x(from)}" width="${rounded(x(to) - x(from))}"`;
+  const timeStep = TIME_STEPS_S.find((each) => span / each < MAX_LABELS) ?? span;
+  const ticks = multiples(isOverTime ? timeStep : Math.max(1, valueStep(span)), span).map((at) => first + at);
+  const levels = multiples(step, top);
+  const grid = [...levels.map((value) => `M0 ${y(value)}H${FULL}`), ...ticks.map((at) => `M${x(at)} 0V${FULL}`)];
+  const shapes = [
+    html`<path class="grid" d="${grid.join("")}"/>`,
+    ...bands.map(({ fromS, toS, colour }) => html`<rect class="band ${colour}" ${box(fromS, toS)} height="${FULL}"/>`),
+    ...marks.map((mark) => html`<path class="mark ${mark.colour}" d="M${x(mark.atS)} 0V${FULL}"/>`),
+    ...lines.flatMap((line) => shapesOf(line, atS, isOverTime, x, y)),
+    ...atS.map((at, i) => {
+      const texts = lines.map(({ name, values }) => `${name} ${values[i] === null ? "–" : format(values[i]!)}`);
+      const near = box(((atS[i - 1] ?? first) + at) / 2, (at + (atS[i + 1] ?? first + span)) / 2);
+      return html`<rect ${near} height="${FULL}"><title>${place(at)}: ${texts.join(", ")}</title></rect>`;
+    }),
   ];
-  return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
-<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
-${values}
-${times}
-${[...rules, ...paths]}
-${intervals}
-</svg></figure>`;
+  let takenUntil = 0;
+  const labels = [
+    ...levels.map((value) => html`<text class="value" x="-8" y="${y(value)}%" dy="4">${format(value)}</text>`),
+    ...ticks.map((at) => html`<text class="time" x="${x(at)}%" y="100%" dy="18">${place(at)}</text>`),
+    ...marks.flatMap(({ atS, label, colour }) => {
+      if (x(atS) < takenUntil) return [];
+      takenUntil = x(atS) + FULL / (MAX_LABELS - 1);
+      return [html`<text class="mark ${colour}" x="${x(atS)}%" y="-4">${label}</text>`];
+    }),
+  ];
+  const legend = lines.map((line) => html`<li><span class="swatch line ${classOf(line)}"></span>${line.name}</li>`);
+  const name = `${title} ${formatLoad ? "against the rate" : "over time"}`;
+  return html`<section class="card chart"><h2>${title}</h2><svg role="img" aria-label="${name}">
+<svg viewBox="0 0 ${FULL} ${FULL}" preserveAspectRatio="none">${shapes}</svg>${labels}</svg>
+<ul class="key">${legend}</ul></section>`;
 }
 
-/** Returns the SVG path of a line, with gaps where intervals are missing or have no value. */
-function pathOf(
-  values: Line["values"],
-  atS: Chart["atS"],
-  widthS: number,
-  x: (seconds: number) => number,
+const classOf = ({ colour, isDashed }: Line): string => (isDashed ? `${colour} dashed` : colour);
+
+/** Returns a line with its area or its dots. It has gaps where it has no value, and where intervals are missing. */
+function shapesOf(
+  line: Line,
+  atS: readonly number[],
+  isOverTime: boolean,
+  x: (at: number) => number,
   y: (value: number) => number,
-): string {
-  const points = values.map((value, i) => {
-    if (value === null) return "";
-    const follows = i > 0 && values[i - 1] !== null && atS[i]! - atS[i - 1]! < 1.5 * widthS;
-    const at = `${x(atS[i]! + widthS / 2)} ${y(value)}`;
-    // The zero-length segment `h0` draws a dot if no further point follows.
-    return follows ? `L${at}` : `M${at}h0`;
-  });
-  return points.join("");
+): Markup[] {
+  const parts: number[][] = [];
+  for (const [i, value] of line.values.entries()) {
+    if (value === null) continue;
+    // The last minutes of an active run have shorter intervals, so a distance is compared with those beside it.
+    const beside = [i - 1, i + 1].filter((to) => to > 0 && to < atS.length).map((to) => atS[to]! - atS[to - 1]!);
+    const isAfterGap = isOverTime && beside.length > 0 && atS[i]! - atS[i - 1]! > 1.5 * Math.max(...beside);
+    if (parts.at(-1)?.at(-1) === i - 1 && !isAfterGap) parts.at(-1)!.push(i);
+    else parts.push([i]);
+  }
+  const point = (i: number): string => `${x(atS[i]!)} ${y(line.values[i]!)}`;
+  // The zero-length segment `h0` draws a dot.
+  const through = (part: number[]): string => `M${part.map(point).join("L")}h0`;
+  const area = (part: number[]): string => `${through(part)}V${FULL}H${x(atS[part[0]!]!)}`;
+  const path = (kind: string, pieces: string[]) =>
+    html`<path class="${kind} ${classOf(line)}" d="${pieces.join("")}"/>`;
+  const dots = isOverTime ? [] : parts.flat().map((i) => through([i]));
+  return [
+    path("line", parts.map(through)),
+    ...(line.isFilled ? [path("area", parts.map(area))] : []),
+    ...(isOverTime ? [] : [path("dots", dots)]),
+  ];
 }
 
 /**
@@ -142,7 +141,7 @@ export function intervalS(atS: readonly number[]): number {
   );
 }
 
-/** Returns the distance between ticks on the value axis, which is 1, 2 or 5 times a power of ten. */
+/** Returns the distance between ticks on an axis, which is 1, 2 or 5 times a power of ten. */
 function valueStep(max: number): number {
   if (max <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(max / MAX_VALUE_TICKS));
@@ -154,5 +153,5 @@ function multiples(step: number, max: number): number[] {
 }
 
 function rounded(at: number): number {
-  return Math.round(at * 10) / 10;
+  return Math.round(at * 100) / 100;
 }

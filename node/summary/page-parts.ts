@@ -1,39 +1,39 @@
-// Provides the building blocks of HTML pages. The pages are self-contained, run no scripts, and have light, dark and
-// print styles.
+// Provides the building blocks of HTML pages. The pages are self-contained, run no scripts, and look like the console.
 
-import { html, type Markup } from "./markup.ts";
+import { readFileSync } from "node:fs";
+import { type ChartProps, lineChart } from "./chart.ts";
+import { html, Markup } from "./markup.ts";
+import { heading } from "./words.ts";
 
 /** On a narrow screen a table with more columns shows each row as a block, so that no figure is cut off. */
-const MAX_NARROW_COLUMNS = 4;
-const COLUMN_RULES = Array.from({ length: 12 }, (_, i) => html`.wide td:nth-child(${i + 1}){--column:var(--c${i})}`);
+const MAX_NARROW_COLUMNS = 3;
+const COLUMN_RULES = Array.from({ length: 12 }, (_, i) => html`.many td:nth-child(${i + 1}){--column:var(--c${i})}`);
 
-const STYLE = html`
-:root{color-scheme:light dark;--ink:#1f2328;--faint:#656d76;--line:#d8dee4;--paper:#fff;--blue:#1f6feb;--green:#1a7f37;--red:#cf222e;--amber:#bf8700}
-@media(prefers-color-scheme:dark){:root{--ink:#e6edf3;--faint:#8d96a0;--line:#30363d;--paper:#0d1117;--blue:#4493f8;--green:#3fb950;--red:#f85149;--amber:#d29922}}
-body{font:15px/1.5 system-ui,sans-serif;max-width:64rem;margin:2rem auto;padding:0 1rem;color:var(--ink);background:var(--paper)}
-h1{font-size:1.6rem;margin:0}h2{font-size:1.1rem;margin:2rem 0 .4rem}.run{color:var(--faint);margin:0 0 1rem}
-.outcome{font-size:1rem;padding:.15rem .6rem;border:1px solid;border-radius:1rem;vertical-align:middle;color:var(--faint)}
-.verdict{border-left:.4rem solid;background:color-mix(in srgb,currentColor 9%,transparent);padding:.7rem 1rem;margin:0 0 1.2rem}.verdict p{font-size:1.25rem;margin:0}.verdict span{color:var(--ink)}.verdict ul{color:var(--ink);margin:.3rem 0 0;padding-left:1.2rem;overflow-wrap:anywhere}.run b{color:var(--ink);font-weight:500}
-a{color:var(--blue)}.good{color:var(--green)}.bad{color:var(--red)}.warn{color:var(--amber)}
-dl{display:flex;flex-wrap:wrap;gap:.8rem 2.2rem;margin:0}dt{color:var(--faint);font-size:.8rem}dd{margin:0;font-size:1.15rem;font-variant-numeric:tabular-nums}
-table{border-collapse:collapse;width:100%}
-td,th{text-align:right;padding:.25rem 0 .25rem .9rem;border-bottom:1px solid var(--line);font-variant-numeric:tabular-nums}
-th{color:var(--faint);font-weight:400;font-size:.85rem}td:first-child,th:first-child{text-align:left;padding-left:0}
-td:first-child,h1,p{overflow-wrap:anywhere}td:first-child{min-width:12rem}td p{margin:0}code{color:var(--faint);white-space:pre-wrap}
-.with-bar{white-space:nowrap}.bar{display:inline-block;width:7rem;margin-left:.5rem}.bar span{display:block;border-top:.7rem solid;opacity:.7}
-figure{margin:1.6rem 0 0;overflow-x:auto}figure>svg{min-width:40rem}figcaption span{color:var(--faint);margin-left:1rem;white-space:nowrap}figcaption svg{width:20px;height:8px;vertical-align:middle}
-svg{width:100%;font:11px system-ui,sans-serif;fill:var(--faint)}.value{text-anchor:end}.time{text-anchor:middle}
-path{fill:none;stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}.grid{stroke:var(--line);stroke-width:1}
-.target{stroke:var(--faint);stroke-dasharray:5 4}.started,.p50,.agents{stroke:var(--blue)}.p95{stroke:var(--amber)}.failed,.p99{stroke:var(--red)}
-.event{stroke-width:1.4;stroke-dasharray:2 3}figcaption .event{stroke-width:3;stroke-dasharray:none}.joined,.better{stroke:var(--green)}.left{stroke:var(--faint)}.lost,.worse{stroke:var(--red)}.scaled{stroke:var(--ink)}
-rect{fill:var(--ink);opacity:0}.strained rect{fill:var(--amber);opacity:.15}.bottleneck rect{fill:var(--red);opacity:.18}
-.interval:hover rect{opacity:.25}
-@media screen and (max-width:66rem){.wide thead{display:none}.wide tr{display:flex;flex-wrap:wrap;gap:0 1.2rem;padding:.4rem 0;border-bottom:1px solid var(--line)}
-.wide td{border:0;padding:0;text-align:left}.wide td:first-child{flex:100%;font-weight:600}.wide td+td::before{content:var(--column) " ";color:var(--faint);font-size:.85rem}
+/** These rules are for what the console draws with scripts: charts, and tables that fit a phone. */
+const OWN_STYLE = html`
+header{padding-block:.7rem}main{padding-bottom:2rem}p.bad,p.warn,span.good,span.warn{color:var(--tone)}p.notice{color:inherit}
+.scrolls th{color:var(--faint);font-size:.8rem;white-space:normal}.scrolls :is(td,th):first-child{text-align:left;white-space:normal;overflow-wrap:anywhere;width:34%}
+.few :is(td,th):first-child{width:72%}.few td{white-space:normal}.card>p{padding:.6rem 1rem;border-top:1px solid var(--line);font-size:.8rem}.charts+.key{margin-bottom:.75rem}
+.chart>svg{display:block;width:calc(100% - 80px);height:154px;margin:20px 0 30px 60px;font-size:12px;fill:var(--faint)}.chart svg{overflow:visible}
+.chart text{text-anchor:middle}.chart .value{text-anchor:end}text.mark{fill:var(--tone);font-size:11px;font-weight:600}
+.chart path{fill:none;stroke:var(--tone,var(--faint));stroke-width:2;stroke-linejoin:round;stroke-linecap:round;vector-effect:non-scaling-stroke}
+.chart .grid{stroke:var(--line);stroke-width:1}.chart path.mark{stroke-width:1}.chart .dots{stroke-width:6}path.dashed{stroke-dasharray:6 5}.chart .area{stroke:none;fill:var(--tone);opacity:.11}
+.chart rect{fill:var(--tone,var(--ink));opacity:0}.chart rect.band,.chart rect:hover{opacity:.16}
+.chart .key{justify-content:center;margin-bottom:.4rem}.swatch.line{width:1rem;height:0;background:none;border-top:2px solid var(--tone,var(--faint))}.swatch.line.dashed{border-top-style:dashed}
+@media screen and (max-width:66rem){.many thead{display:none}.many tr{display:flex;flex-wrap:wrap;gap:.15rem 1rem;padding:.5rem 1rem;border-top:1px solid var(--line)}
+.many table tr td:nth-child(n){border:0;padding:0;text-align:left;white-space:normal}.many td:first-child{flex:100%;font-weight:600}.many td+td::before{content:var(--column);display:block;color:var(--faint);font-size:.75rem}
 ${COLUMN_RULES}}
-@media screen and (max-width:30rem){td:first-child{min-width:0}}
-@media print{body{margin:0;max-width:none;font-size:12px}figure,tr{break-inside:avoid}td,th{padding:.25rem .3rem}td:first-child{min-width:8rem}}
+@media print{body{background:none;font-size:11px}.chart,tr{break-inside:avoid}.scrolls :is(td,th){padding-inline:.3rem}}
 `;
+
+const LOGO = html`<svg viewBox="0 0 24 24" aria-hidden="true"><circle cx="12" cy="6" r="5"/><circle cx="5" cy="18" r="5"/><circle cx="19" cy="18" r="5"/></svg>`;
+
+/** The console's script chooses the dark theme. A report has no script, so it asks the system. */
+function sharedStyle(): Markup {
+  const sheet = readFileSync(new URL("look.css", import.meta.url), "utf8").replace(/\/\*.*?\*\/|\n */gs, " ");
+  const dark = /:root\[data-theme="dark"\] (\{.*?\})/;
+  return new Markup(sheet.replace(dark, "@media screen and (prefers-color-scheme:dark){:root$1}"));
+}
 
 /** Returns a complete HTML page. The browser reloads it every `refreshS` seconds, or never if that is null. */
 export function pageOf(title: string, refreshS: number | null, sections: readonly Markup[]): string {
@@ -42,27 +42,36 @@ export function pageOf(title: string, refreshS: number | null, sections: readonl
 ${
   html`<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="content-security-policy" content="default-src 'none'; style-src 'unsafe-inline'">${refresh}
-<title>${title}</title><style>${STYLE}</style></head><body>
+<title>${title}</title><style>${sharedStyle()}${OWN_STYLE}</style></head><body>
+<header><span class="brand">${LOGO}loadswarm</span></header><main>
 ${sections}
-</body></html>`.text
+</main></body></html>`.text
 }
 `;
 }
 
 export const good = (text: string): Markup => html`<span class="good">${text}</span>`;
 export const bad = (text: string): Markup => html`<span class="bad">${text}</span>`;
+export const badge = (text: string, tone: string): Markup => html`<span class="badge ${tone}">${text}</span>`;
+export const chartGrid = (charts: readonly ChartProps[]): Markup =>
+  html`<div class="charts">${charts.map(lineChart)}</div>`;
 
-/** Returns a table with its heading, or an empty list if there are no rows. */
+/** Returns a table with its heading and the notes below it, or an empty list if there are no rows. */
 export function table(
   title: string,
   columns: readonly string[],
   rows: readonly (readonly (string | Markup)[])[],
+  notes: readonly string[] = [],
 ): Markup[] {
   if (rows.length === 0) return [];
   const lines = rows.map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`);
-  const headings = columns.map((name) => html`<th>${name}</th>`);
-  const whole = html`<h2>${title}</h2><table><thead><tr>${headings}</tr></thead><tbody>${lines}</tbody></table>`;
-  if (columns.length <= MAX_NARROW_COLUMNS) return [whole];
-  const names = columns.map((name, i) => `--c${i}:${JSON.stringify(name)}`).join(";");
-  return [html`<div class="wide" style="${names}">${whole}</div>`];
+  const headings = columns.map((name) => html`<th>${heading(name)}</th>`);
+  const names = columns.map((name, i) => `--c${i}:${JSON.stringify(heading(name))}`).join(";");
+  const kind =
+    columns.length <= MAX_NARROW_COLUMNS ? html`class="scrolls few"` : html`class="scrolls many" style="${names}"`;
+  return [
+    html`<section class="card"><div class="card-head"><h2>${title}</h2></div>
+<div ${kind}><table><thead><tr>${headings}</tr></thead><tbody>${lines}</tbody></table></div>
+${notes.map((note) => html`<p class="faint">${note}</p>`)}</section>`,
+  ];
 }

@@ -1,17 +1,16 @@
 // Renders the trend of a test's runs as a table, as Markdown and as a self-contained HTML page.
 
 import type { Summary } from "../core/summary-type.ts";
-import { lineChart } from "./chart.ts";
 import { duration, percent, trim } from "./format.ts";
 import { code, table as markdownTable } from "./markdown.ts";
 import { html } from "./markup.ts";
-import { pageOf, table } from "./page-parts.ts";
+import { chartGrid, pageOf, table } from "./page-parts.ts";
 import { lastingText, markOf, type RunTrend, trendCharts, trendNotes } from "./trend.ts";
+import { number, sentence } from "./words.ts";
 
 export const TREND_COLUMNS = ["run", "started (UTC)", "verdict", "rate", "failed", "med", "p(95)", "p(99)", "trend"];
 /** A report lists this many changes, the newest ones. The JSON has all. */
 const MAX_CHANGES = 30;
-const CLASS_NAMES = { med: "p50", "p(95)": "p95", "p(99)": "p99", rate: "started" };
 
 /** `quote` is applied to the texts that come from a summary. */
 export function trendRows(trend: RunTrend, quote = (text: string): string => text): string[][] {
@@ -45,25 +44,12 @@ export function trendMarkdown(trend: RunTrend): string {
 
 export function trendPage(summaries: readonly Summary[], trend: RunTrend): string {
   const title = `Trend of ${trend.plans.join(", ")}`;
-  const charts = trendCharts(summaries, trend).map(({ title, format, lines, changes }) =>
-    lineChart({
-      title,
-      format,
-      atS: trend.runs.map((_, i) => i),
-      runs: trend.runs.map(({ run }) => run),
-      lines: lines.map((line) => ({ ...line, className: CLASS_NAMES[line.name] })),
-      marks: [],
-      events: changes.map((one) => ({
-        atS: one.number - 0.5,
-        kind: one.isWorse ? "worse" : "better",
-        text: lastingText(one),
-      })),
-    }),
-  );
-  const findings = trendFindings(trend).map(({ text, tone }) => html`<p class="${tone}">${text}</p>`);
+  const findings = trendFindings(trend).map(({ text, tone }) => html`<p class="notice ${tone}">${sentence(text)}</p>`);
+  const rate = TREND_COLUMNS.indexOf("rate");
+  const rows = trendRows(trend).map((row, i) => row.with(rate, number(trend.runs[i]!.rate)));
   return pageOf(title, null, [
-    html`<h1>${title}</h1>${findings}`,
-    ...charts,
-    ...table("Runs", TREND_COLUMNS, trendRows(trend)),
+    html`<div class="heading"><h1>${title}</h1></div>${findings}`,
+    chartGrid(trendCharts(summaries, trend)),
+    ...table("Runs", TREND_COLUMNS, rows),
   ]);
 }

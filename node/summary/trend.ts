@@ -2,11 +2,13 @@
 // two-sample t-test, and the search is repeated on both sides of the clearest change (binary segmentation).
 
 import type { Summary } from "../core/summary-type.ts";
+import type { ChartProps, Line } from "./chart.ts";
 import { changeText, mean, varianceOf } from "./comparison.ts";
-import { duration, percent, trim } from "./format.ts";
+import { duration, percent } from "./format.ts";
 import { trendOf } from "./metrics.ts";
 import { outcomeOf } from "./outcome.ts";
 import { FALSE_ALARMS, type Figure, figuresByKey, studentQuantile, whySpoiled, whyUnlike } from "./run-figures.ts";
+import { heading, number } from "./words.ts";
 
 export interface TrendRun {
   /** The oldest run has the number 1. */
@@ -124,29 +126,36 @@ export function markOf({ number, leftOut }: TrendRun, { changes }: RunTrend): st
   return own.length === 0 ? "" : `${own.some(({ isWorse }) => isWorse) ? "worse" : "better"} from here on`;
 }
 
-export interface TrendChart {
-  readonly title: string;
-  readonly format: (value: number) => string;
-  readonly lines: readonly { readonly name: "med" | "p(95)" | "p(99)" | "rate"; readonly values: (number | null)[] }[];
-  readonly changes: readonly LastingChange[];
-}
-
 /** A page has a chart for this many steps, first for those that changed. */
 const MAX_STEP_CHARTS = 10;
 
-const changedFirst = (a: TrendChart, b: TrendChart): number =>
-  Math.sign(b.changes.length) - Math.sign(a.changes.length);
+const COLOURS = { med: "blue", "p(95)": "amber", "p(99)": "purple", rate: "green" } as const;
+
+const changedFirst = (a: ChartProps, b: ChartProps): number => Math.sign(b.marks!.length) - Math.sign(a.marks!.length);
 
 /** Returns the charts of the HTML page and the console. A run that was left out is a gap in them. */
-export function trendCharts(summaries: readonly Summary[], { runs, changes }: RunTrend): TrendChart[] {
+export function trendCharts(summaries: readonly Summary[], { runs, changes }: RunTrend): ChartProps[] {
   const figures = summaries.map((summary, i) => (runs[i]!.leftOut === null ? figuresByKey(summary) : null));
-  const chart = (title: string, metric: string, format: TrendChart["format"]): TrendChart => ({
+  const chart = (title: string, metric: string, format: ChartProps["format"]): ChartProps => ({
     title,
     format,
+    isOverRuns: true,
+    atS: runs.map((run) => run.number),
     lines: (["med", "p(95)", "p(99)", "rate"] as const)
-      .map((name) => ({ name, values: figures.map((all) => all?.get(`${metric} ${name}`)?.value ?? null) }))
+      .map((name): Line => ({
+        name: heading(name).toLowerCase(),
+        colour: metric === "http_req_failed" ? "red" : COLOURS[name],
+        values: figures.map((all) => all?.get(`${metric} ${name}`)?.value ?? null),
+      }))
       .filter(({ values }) => values.some((value) => value !== null)),
-    changes: changes.filter((change) => change.metric === metric),
+    marks: changes
+      .filter((change) => change.metric === metric)
+      .map((change) => ({
+        atS: change.number,
+        label: change.isWorse ? "worse" : "better",
+        text: lastingText(change),
+        colour: change.isWorse ? "red" : "green",
+      })),
   });
   const names = new Set(summaries.flatMap(({ steps }) => Object.keys(steps)));
   const steps = [...(names.size > 1 ? names : [])]
@@ -154,7 +163,7 @@ export function trendCharts(summaries: readonly Summary[], { runs, changes }: Ru
     .sort(changedFirst);
   return [
     chart("Request duration", "http_req_duration", duration),
-    chart("Requests per second", "http_reqs", trim),
+    chart("Requests per second", "http_reqs", number),
     chart("Failed requests", "http_req_failed", percent),
     ...steps.slice(0, MAX_STEP_CHARTS),
   ]

@@ -79,6 +79,8 @@ const MAX_STALLED_POINTS = 2;
 
 /** The line of the verdict fits a terminal of this width. */
 const LINE_COLUMNS = 80;
+/** The banner of a page lists this many reasons. The table of thresholds has the rest. */
+const MAX_BANNER_REASONS = 10;
 
 /**
  * Returns the summary of a run that has ended, or a partial one, with its `outcome`. Another tool's command line may
@@ -117,10 +119,17 @@ export function verdictOf(summary: Summary): Verdict {
   };
 }
 
-/** Returns the warnings that a page does not already list under its verdict. */
-export function otherWarnings(summary: Summary): Warning[] {
-  const { reasons, isShortened } = verdictOf(summary);
-  return warningsOf(summary).filter(({ text }) => !isShortened || !reasons.some((reason) => reason.endsWith(text)));
+/**
+ * Returns the top of the console and the HTML report, which says each fact once. A page has room for whole reasons, so
+ * the gravest one is the headline, the next ones follow, and `warnings` has only what those do not say.
+ */
+export function bannerOf(
+  summary: Summary,
+): Pick<Verdict, "word" | "tone" | "headline" | "reasons"> & { warnings: Warning[] } {
+  const { word, tone, headline, reasons } = verdictOf(summary);
+  const shown = reasons.slice(0, MAX_BANNER_REASONS);
+  const warnings = warningsOf(summary).filter(({ text }) => !shown.some((reason) => reason.endsWith(text)));
+  return { word, tone, headline: shown[0] ?? headline, reasons: shown.slice(1), warnings: warnings.reverse() };
 }
 
 function fits(word: Verdict["word"], headline: string): boolean {

@@ -209,7 +209,7 @@ describe("runs", () => {
     assert.deepEqual([summary.schema, summary.run, summary.state], ["loadswarm.summary/1", run, "scheduled"]);
     const page = await fetch(`${served.apiUrl}/api/v1/runs/${run}/report.html`);
     assert.equal(page.headers.get("content-type"), "text/html; charset=utf-8");
-    assert.match(await page.text(), /http-equiv="refresh"[^]*<h1>life <span class="outcome ">scheduled/);
+    assert.match(await page.text(), /http-equiv="refresh"[^]*<h1>life <span class="badge ">scheduled/);
     assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [run] });
     assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [] }, "it was stopped already");
     assert.equal((await send("GET", `/api/v1/runs/${run}`)).json.state, "stopped");

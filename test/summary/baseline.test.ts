@@ -120,7 +120,7 @@ test("names stay text in the page and the Markdown of a trend", () => {
   const hostile = (summary) => JSON.parse(JSON.stringify(summary).replace(/"(search|r\d+|released)"/g, '"<img>|$1"'));
   const summaries = many(8, (_, i) => hostile(run({ slower: i < 5 ? 1 : 2 })));
   const trend = runTrend(summaries);
-  assert.match(trendPage(summaries, trend), /worse from run 6 \(&lt;img&gt;\|r6\) on: &lt;img&gt;\|search med/);
+  assert.match(trendPage(summaries, trend), /Worse from run 6 \(&lt;img&gt;\|r6\) on: &lt;img&gt;\|search med/);
   assert.doesNotMatch(trendPage(summaries, trend), /<img/);
   assert.doesNotMatch(trendMarkdown(trend).replace(/`[^`]*`/g, ""), /<img/);
 });

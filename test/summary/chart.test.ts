@@ -6,17 +6,18 @@ import { lineChart } from "../../node/summary/chart.ts";
 
 /** Returns the SVG path of a chart with a single line. */
 function pathOf(values: readonly (number | null)[], atS = values.map((_, i) => i)): string {
-  const lines = [{ name: "x", className: "x", values }];
-  const { text } = lineChart({ title: "t", atS, lines, format: String, marks: values.map(() => null) });
-  return /<\/figcaption>[^]*<path class="x" d="([^"]*)"/.exec(text)![1]!;
+  const lines = [{ name: "x", colour: "blue", values }];
+  const { text } = lineChart({ title: "t", atS, lines, format: String });
+  return /<path class="line blue" d="([^"]*)"/.exec(text)![1]!;
 }
 
 const PATHS: readonly (readonly [string, string, string])[] = [
   ["a single value is drawn as a dot", pathOf([1]), "M•h0"],
-  ["consecutive values are joined by a line", pathOf([1, 2, 0]), "M•h0L•L•"],
-  ["the line has a gap where nothing was measured", pathOf([null, 1, null, 2, 3]), "M•h0M•h0L•"],
-  ["the line has a gap where intervals are missing", pathOf([1, 2, 3], [0, 1, 5]), "M•h0L•M•h0"],
-  ["long intervals are not mistaken for missing ones", pathOf([1, 2, 3], [0, 10, 20]), "M•h0L•L•"],
+  ["consecutive values are joined by a line", pathOf([1, 2, 0]), "M•L•L•h0"],
+  ["the line has a gap where nothing was measured", pathOf([null, 1, null, 2, 3]), "M•h0M•L•h0"],
+  ["the line has a gap where intervals are missing", pathOf([1, 2, 3], [0, 1, 5]), "M•L•h0M•h0"],
+  ["long intervals are not mistaken for missing ones", pathOf([1, 2, 3], [0, 10, 20]), "M•L•L•h0"],
+  ["nor are they before the short ones of an active run", pathOf([1, 2, 3, 4], [0, 10, 20, 21]), "M•L•L•L•h0"],
 ];
 
 for (const [name, path, expected] of PATHS) {
@@ -29,8 +30,8 @@ test("at any scale, points stay inside the frame, run left to right, and are hig
       ([, x, y]) => [Number(x), Number(y)] as const,
     );
     const [[x0, y0], [x1, y1], [x2, y2]] = points as [(typeof points)[0], (typeof points)[0], (typeof points)[0]];
-    assert.ok(70 <= x0 && x0 < x1 && x1 < x2 && x2 <= 948, `${scale}`);
-    assert.ok(176 === y0 && y0 > y1 && y1 > y2 && y2 >= 10, `${scale}`);
+    assert.ok(0 <= x0 && x0 < x1 && x1 < x2 && x2 <= 100, `${scale}`);
+    assert.ok(100 === y0 && y0 > y1 && y1 > y2 && y2 >= 0, `${scale}`);
   }
 });
 
@@ -40,26 +41,25 @@ test("the time axis has a few round labels, however long the run is", () => {
     const { text } = lineChart({
       title: "t",
       atS,
-      lines: [{ name: "x", className: "x", values: atS }],
+      lines: [{ name: "x", colour: "blue", values: atS }],
       format: String,
-      marks: atS.map(() => null),
     });
     const times = [...text.matchAll(/class="time"[^>]*>([^<]*)</g)].map(([, time]) => time!);
-    assert.ok(times.length >= 2 && times.length <= 11, `${lengthS} s: ${times.join()}`);
-    for (const time of times) assert.match(time, /^\d+(s|m|h|d|m30s|h30m|d\d+h)$/);
+    assert.ok(times.length >= 2 && times.length <= 5, `${lengthS} s: ${times.join()}`);
+    for (const time of times) assert.match(time, lengthS < 60 ? /^0:\d\d$/ : /^[\d:]+:(00|15|30|45)$/);
   }
 });
 
-test("an interval with a strained generator is highlighted and labelled", () => {
-  const lines = [{ name: "rate", className: "x", values: [5, 6] }];
+test("a band covers its span, a point has a tooltip, and the labels of marks do not overlap", () => {
   const { text } = lineChart({
     title: "t",
-    atS: [0, 1],
-    lines,
+    atS: [0, 100],
+    lines: [{ name: "rate", colour: "blue", values: [5, 6] }],
     format: (value) => `${value}/s`,
-    marks: [null, "strained"],
+    bands: [{ fromS: 50, toS: 150, colour: "amber" }],
+    marks: [10, 12, 60].map((atS) => ({ atS, label: `at ${atS}`, text: "", colour: "red" })),
   });
-  assert.match(text, /<g class="interval "><title>0s: rate 5\/s<\/title>/);
-  assert.match(text, /<g class="interval strained"><title>1s: rate 6\/s, generator strained<\/title>/);
-  assert.match(text, /<span class="strained">[^]*generator strained<\/span>/);
+  assert.match(text, /<rect class="band amber" x="50" width="50"/);
+  assert.match(text, /<title>0:00: rate 5\/s<\/title>[^]*<title>1:40: rate 6\/s<\/title>/);
+  assert.deepEqual([text.match(/<path class="mark/g).length, text.match(/at \d+/g)], [3, ["at 10", "at 60"]]);
 });

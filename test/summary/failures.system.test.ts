@@ -199,7 +199,8 @@ test("every line fits 100 columns, with or without colours, and wrapping loses n
 test("a summary of the first release opens in every output, and compares with one of today", () => {
   const released = readSummary(readFileSync(new URL("fixtures/released.json", import.meta.url), "utf8"), "a.json");
   assert.match(summaryText(released, { mode: "full" }), /HTTP\n +http_req_duration\.+: avg=[\d.]+[mµ]s/);
-  for (const output of [summaryPage(released), junit(released)]) assert.doesNotMatch(output, /undefined|NaN|Failures/);
+  for (const output of [summaryPage(released), junit(released)])
+    assert.doesNotMatch(output, /undefined|NaN|<h2>Failures/);
   const today = fullSummary({ metrics: { http_req_duration: { ...STEP.duration, type: "trend" } }, failures: [BUSY] });
   const p95 = compare(released, today).find(({ statistic }) => statistic === "p(95)");
   assert.deepEqual([p95.before, p95.after], [released.metrics.http_req_duration["p(95)"], STEP.duration["p(95)"]]);

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import type { SeriesPoint, Summary } from "../../node/core/summary-type.ts";
 import { summaryPage } from "../../node/summary/page.ts";
 import { fullSummary } from "./summaries.ts";
+import { summaryWithZones } from "./zone-summaries.ts";
 
 const EMPTY: Partial<Summary> = {
   state: "scheduled",
@@ -51,7 +52,7 @@ for (const [outcome, change] of OUTCOMES) {
   test(`the outcome "${outcome}" appears in the heading and the title`, () => {
     const page = summaryPage(fullSummary(change));
     assert.match(page, new RegExp(`<title>movies-baseline: ${outcome}</title>`));
-    assert.match(page, new RegExp(`<span class="outcome \\w*">${outcome}</span>`));
+    assert.match(page, new RegExp(`<span class="badge \\w*">${outcome}</span>`));
   });
 }
 
@@ -99,11 +100,14 @@ test("the page reloads only until the run ends, and only if a refresh interval i
 test("an incomplete last second is not drawn as a drop in the rate", () => {
   const series = [0, 1, 2, 3].map((t) => point({ t, started: t === 3 ? 1 : 100, p99: 1 }));
   const times = (change: Partial<Summary>) =>
-    [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>(\d)s: started/g)].map(([, t]) => Number(t));
+    [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>0:0(\d): achieved/g)].map(([, t]) =>
+      Number(t),
+    );
   assert.deepEqual(times({ durationSeconds: 3.01 }), [0, 1, 2]);
   assert.deepEqual(times({ durationSeconds: 4 }), [0, 1, 2, 3]);
   assert.deepEqual(times({ durationSeconds: 3.5, state: "running" }), [0, 1]);
-  assert.deepEqual(times({ durationSeconds: 0.5, state: "running" }), [0, 1, 2, 3]);
+  assert.deepEqual(times({ durationSeconds: 0.5, state: "running" }), []);
+  assert.deepEqual(times({ durationSeconds: 0.5 }), [0, 1, 2, 3]);
 });
 
 test("the page flags agents that did not report and checks that never ran", () => {
@@ -113,6 +117,31 @@ test("the page flags agents that did not report and checks that never ran", () =
       checks: { idle: { passes: 0, fails: 0 } },
     }),
   );
-  assert.match(page, /<span class="bad">1 of 3 reported<\/span>/);
+  assert.match(page, /<dd class="figure bad">3<\/dd><dd class="faint">1 reported/);
   assert.match(page, /<td>idle<\/td>\n<td>never ran<\/td>/);
+});
+
+test("a crossed threshold comes before the zones, and counts are written as in the console", () => {
+  const page = summaryPage(summaryWithZones());
+  assert.match(page, /<h2>Thresholds[^]*class="badge bad">failed[^]*<h2>Zones/);
+  assert.match(page, /89,776 in total/);
+  assert.match(page, /<th>Latency p99<\/th>[^]*Latency p99 counts from/);
+});
+
+test("only a run with a number of users has a figure for them", () => {
+  const { browse } = fullSummary().scenarios;
+  const hasUsers = (executor: string) =>
+    summaryPage(fullSummary({ state: "running", scenarios: { s: { ...browse, executor } } })).includes("<dt>Users");
+  assert.deepEqual(["constant-arrival-rate", "ramping-arrival-rate", "constant-vus"].map(hasUsers), [
+    false,
+    false,
+    true,
+  ]);
+});
+
+test("the page has the console's colours, and the dark ones if the system asks for them", () => {
+  assert.match(
+    summaryPage(fullSummary()),
+    /--blue: #0a60d1[^]*prefers-color-scheme:dark\)\{:root\{[^}]*--blue: #58a6ff/,
+  );
 });

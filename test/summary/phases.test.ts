@@ -109,7 +109,7 @@ describe("the page", () => {
       ...(t % 3 === 2 && (t < 10 || t > 22) && { targetCpu: 50 + t, targetMemory: 2e9 }),
     }));
     const page = summaryPage(passing({ series, durationSeconds: 30 }));
-    const [, cpu] = /Target CPU over time.*?<path class="started" d="([^"]+)"/s.exec(page);
+    const [, cpu] = /Target CPU over time.*?<path class="line purple" d="([^"]+)"/s.exec(page);
     assert.equal(cpu.split("M").length - 1, 2);
     assert.match(page, /of one core 52%.*resident 2 GB/s);
     assert.doesNotMatch(summaryPage(fullSummary()), /Target CPU/);

@@ -108,8 +108,10 @@ for (const [summary, code, line] of CASES)
       assert.deepEqual([lines[0], lines.at(-1)], [line, line]);
     }
     assert.ok(markdown(summary).split("\n")[0].endsWith(`${word}: \`${headline}\``));
-    const opening = /<body>\n<div class="verdict \w+"><p>(.*?)<\/p>/.exec(summaryPage(summary))[1];
-    assert.equal(opening.replace(/<.*?>/g, "").replaceAll("&lt;", "<"), line);
+    // A page has room for the whole reasons, and gives each of them once.
+    const [, banner] = /<main>\n<div class="verdict \w+">(.*?)<\/div>/s.exec(summaryPage(summary));
+    const said = banner.replace("</p>", "\n").replace(/<.*?>/g, "").replaceAll("&lt;", "<").trim();
+    assert.equal(said, word === "PASSED" ? line : `${word}: ${outcome.reasons.join("\n")}`);
     for (const report of [summaryText(summary), markdown(summary), summaryPage(summary)])
       assert.match(report, /http:\/\/shop\.test[^]*ramping-arrival-rate[^]*2026-03-01 12:00:00 UTC/);
   });

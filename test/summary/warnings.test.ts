@@ -21,7 +21,7 @@ const outputsOf = (summary: Summary) => [
   summaryPage(summary),
   junit(summary),
 ];
-const isGreen = (summary: Summary) => summaryPage(summary).includes('class="outcome good"');
+const isGreen = (summary: Summary) => /<h1>[^<]*<span class="badge good"/.test(summaryPage(summary));
 const claimsRate = (summary: Summary) => junit(summary).includes('name="the generator met the rate"/>');
 
 const LOST_VUS = {
@@ -74,7 +74,9 @@ test("the outputs show VU time, and when the VUs were lost", () => {
     assert.match(output, /: up to 10 from 1s to 3s\n/);
   }
   assert.match(page, /VU-seconds lost<\/td>\n<td>15</);
-  const perSecond = [...page.matchAll(/<title>\ds: planned but not run (\d+)/g)].map(([, count]) => Number(count));
+  const perSecond = [...page.matchAll(/<title>0:0\d: [^<]*planned but not run (\d+)/g)].map(([, count]) =>
+    Number(count),
+  );
   assert.deepEqual(perSecond, [0, 5, 10, 0]);
 });
 
@@ -82,7 +84,7 @@ test("no threshold has passed while the end of the run is unknown", () => {
   for (const change of [{ partial: true }, { noQuorum: true }, {}] as const) {
     const summary = passing({ state: "running", checks: {}, ...change });
     const [text, page, xml] = outputsOf(summary);
-    assert.doesNotMatch(text + page, /✓/);
+    assert.doesNotMatch(text + page, /✓|class="\w+ good"/);
     assert.doesNotMatch(xml, /<testcase [^>]*\/>/);
     assert.match(xml, /<failure/);
     for (const output of [text, page, xml]) assert.equal(/no quorum/.test(output), "noQuorum" in change);

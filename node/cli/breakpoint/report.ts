@@ -1,14 +1,14 @@
 // Shows the result of a search as text and as an HTML page, each with a chart of latency and errors against the rate.
 
 import { printable } from "../../common/printable.ts";
+import type { Colour, Line } from "../../summary/chart.ts";
 import { duration, percent, trim } from "../../summary/format.ts";
-import { type Markup, html } from "../../summary/markup.ts";
-import { bad, good, pageOf, table } from "../../summary/page-parts.ts";
+import { html } from "../../summary/markup.ts";
+import { bad, badge, chartGrid, good, pageOf, table } from "../../summary/page-parts.ts";
 import { textTable } from "../output/text-table.ts";
 import type { Breakpoint, Step } from "./verdict.ts";
 
 const BAR_COLUMNS = 16;
-const PLOT = { left: 70, right: 934, top: 10, bottom: 176 };
 
 const perSecond = (rate: number): string => `${trim(rate)}/s`;
 const loadText = (load: number, { unit }: Pick<Step, "unit">): string =>
@@ -81,50 +81,27 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     failedText(step),
     (step.passed ? good : bad)(resultText(step)),
   ]);
+  const sorted = byRate(steps);
+  const line = (name: string, figure: "p50" | "p95" | "p99" | "failedFraction", colour: Colour): Line => ({
+    name,
+    colour,
+    values: sorted.map((step) => step[figure]),
+  });
+  const sustained = `${loadText(sustainedRate, breakpoint)} sustained`;
+  const axis = {
+    atS: sorted.map(({ rate }) => rate),
+    marks: [{ atS: sustainedRate, label: sustained, text: sustained, colour: "green" } as const],
+    formatLoad: (load: number) => loadText(load, breakpoint),
+  };
+  const times = [line("p50", "p50", "blue"), line("p95", "p95", "amber"), line("p99", "p99", "purple")];
   const charts = [
-    chart("Latency", breakpoint, ["p50", "p95", "p99"], duration),
-    chart("Failed requests", breakpoint, ["failedFraction"], percent),
+    { ...axis, title: "Response times", lines: times, format: duration },
+    { ...axis, title: "Failures", lines: [line("failures", "failedFraction", "red")], format: percent },
   ];
   return pageOf(`${plan}: breakpoint`, null, [
-    html`<h1>${plan} <span class="outcome">${loadText(sustainedRate, breakpoint)} sustained</span></h1>`,
-    html`<p>${conclusion(breakpoint).join(" ")}</p>`,
-    ...(steps.length === 0 ? [] : charts),
-    ...table("Steps", ["step", "rate", "achieved", "p50", "p95", "p99", "failed", "result"], rows),
+    html`<div class="heading"><h1>${plan} ${badge(sustained, "")}</h1></div>`,
+    html`<p class="notice">${conclusion(breakpoint).join(" ")}</p>`,
+    chartGrid(steps.length === 0 ? [] : charts),
+    ...table("Steps", ["step", "rate", "achieved", "med", "p(95)", "p(99)", "failures", "result"], rows),
   ]);
-}
-
-type Figure = "p50" | "p95" | "p99" | "failedFraction";
-
-function chart(
-  title: string,
-  { steps, sustainedRate }: Breakpoint,
-  figures: readonly Figure[],
-  format: (value: number) => string,
-): Markup {
-  const sorted = byRate(steps);
-  const maxRate = sorted.at(-1)!.rate;
-  const maxValue = Math.max(...sorted.flatMap((step) => figures.map((figure) => step[figure]))) || 1;
-  const x = (rate: number): number => Math.round(PLOT.left + (rate / maxRate) * (PLOT.right - PLOT.left));
-  const y = (value: number): number => Math.round(PLOT.bottom - (value / maxValue) * (PLOT.bottom - PLOT.top));
-  const axes = [0, 0.25, 0.5, 0.75, 1].map(
-    (part) => html`<path class="grid" d="M${PLOT.left} ${y(part * maxValue)}H${PLOT.right}"/>
-<text class="value" x="${PLOT.left - 8}" y="${y(part * maxValue) + 4}">${format(part * maxValue)}</text>
-<text class="time" x="${x(part * maxRate)}" y="${PLOT.bottom + 18}">${loadText(part * maxRate, steps[0]!)}</text>`,
-  );
-  const classOf = (figure: Figure): string => (figure === "failedFraction" ? "failed" : figure);
-  const lines = figures.map((figure) => {
-    const points = sorted.map((step) => `${x(step.rate)} ${y(step[figure])}`);
-    return html`<path class="${classOf(figure)}" d="M${points.join("L")}"/>
-<path class="${classOf(figure)}" style="stroke-width:6" d="M${points.join("h0M")}h0"/>`;
-  });
-  const legend = [
-    ...figures.map((figure) => [classOf(figure), classOf(figure)]),
-    ["target", "highest sustained rate"],
-  ].map(
-    ([className = "", name = ""]) =>
-      html`<span><svg viewBox="0 0 20 8"><path class="${className}" d="M1 4H19"/></svg> ${name}</span>`,
-  );
-  return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
-<svg viewBox="0 0 960 200" role="img" aria-label="${title} against the rate">${axes}
-<path class="target" d="M${x(sustainedRate)} ${PLOT.top}V${PLOT.bottom}"/>${lines}</svg></figure>`;
 }

@@ -3,47 +3,10 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { clock } from "./words.ts";
+import { type ChartProps, TIME_STEPS_S } from "../../summary/chart.ts";
+import { clock } from "../../summary/words.ts";
 
 const HEIGHT_PX = 200;
-const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 86_400, 604_800];
-
-/** Each colour is a variable of the style sheet. */
-export type Colour = "blue" | "green" | "amber" | "red" | "purple" | "faint";
-
-export interface Line {
-  readonly name: string;
-  readonly colour: Colour;
-  readonly values: readonly (number | null)[];
-  readonly isDashed?: boolean;
-  readonly isFilled?: boolean;
-}
-
-export interface Mark {
-  readonly atS: number;
-  /** The label is drawn in the chart, and the text explains it below. */
-  readonly label: string;
-  readonly text: string;
-  readonly colour: Colour;
-}
-
-export interface Band {
-  readonly fromS: number;
-  readonly toS: number;
-  readonly colour: Colour;
-}
-
-export interface ChartProps {
-  readonly title: string;
-  readonly atS: readonly number[];
-  readonly lines: readonly Line[];
-  readonly marks?: readonly Mark[];
-  readonly bands?: readonly Band[];
-  readonly isInteger?: boolean;
-  /** If true, `atS` has the numbers of runs instead of seconds. */
-  readonly isOverRuns?: boolean;
-  format(value: number): string;
-}
 
 const colourOf = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
 

@@ -3,7 +3,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Outcome } from "../../summary/outcome.ts";
-import { sentence } from "./words.ts";
+import { sentence } from "../../summary/words.ts";
 
 export type Tone = Outcome["tone"] | "live";
 

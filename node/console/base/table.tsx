@@ -3,7 +3,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { printable } from "../../common/printable.ts";
-import { number } from "./words.ts";
+import { number } from "../../summary/words.ts";
 
 const PAGE_ROWS = 50;
 /** A shorter table can be read at a glance and has no filter. */

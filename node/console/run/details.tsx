@@ -9,9 +9,9 @@ import { causeOf, sampleOf } from "../../summary/failures.ts";
 import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/hints.ts";
 import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
+import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
 import { type Column, Table } from "../base/table.tsx";
-import { number } from "../base/words.ts";
 
 const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
 const nameOf = ({ name }: { name: string }): string => name;
@@ -73,46 +73,49 @@ function traceOf(link: string | undefined, traceId: string): VNode {
   );
 }
 
-export function Checks({ summary }: { summary: Summary }): VNode {
-  const checks = Object.entries(summary.checks).map(([name, { passes, fails }]) => {
-    return { name, passes, fails, share: passes + fails === 0 ? null : passes / (passes + fails) };
-  });
-  if (checks.length + summary.thresholds.length === 0) return <Empty>This run has no thresholds and no checks.</Empty>;
+export function Thresholds({ summary }: { summary: Summary }): VNode {
   const badge = (result: ThresholdResult) => {
     if (!result.ok)
       return isFailing(result) ? <Badge text="failed" tone="bad" /> : <Badge text="warning" tone="warn" />;
     return hasEnded(summary) ? <Badge text="passed" tone="good" /> : <Badge text="met so far" tone="" />;
   };
   return (
-    <>
-      <Table<ThresholdResult>
-        title="Thresholds"
-        rows={summary.thresholds}
-        keyOf={({ metric, expression, level }) => `${metric} ${expression} ${level}`}
-        columns={[
-          { title: "Metric", kind: "wide", value: ({ metric }) => metric },
-          { title: "Must be", kind: "text", value: ({ expression }) => expression },
-          { title: "Is", value: ({ value }) => value, cell: (result) => measuredText(result, summary) },
-          { title: "Result", value: ({ ok }) => Number(!ok), cell: badge },
-        ]}
-      />
-      <Table
-        title="Checks"
-        rows={checks}
-        keyOf={nameOf}
-        columns={[
-          NAME,
-          { title: "Passed", value: ({ passes }) => passes },
-          { title: "Failed", value: ({ fails }) => fails },
-          {
-            title: "Success",
-            value: ({ share }) => share,
-            cell: ({ share }) =>
-              share === null ? "never ran" : <Bar fraction={share} text={percent(share)} tone="good" />,
-          },
-        ]}
-      />
-    </>
+    <Table<ThresholdResult>
+      title="Thresholds"
+      rows={summary.thresholds}
+      keyOf={({ metric, expression, level }) => `${metric} ${expression} ${level}`}
+      columns={[
+        { title: "Metric", kind: "wide", value: ({ metric }) => metric },
+        { title: "Must be", kind: "text", value: ({ expression }) => expression },
+        { title: "Is", value: ({ value }) => value, cell: (result) => measuredText(result, summary) },
+        { title: "Result", value: ({ ok }) => Number(!ok), cell: badge },
+      ]}
+    />
+  );
+}
+
+export function Checks({ summary }: { summary: Summary }): VNode {
+  const checks = Object.entries(summary.checks).map(([name, { passes, fails }]) => {
+    return { name, passes, fails, share: passes + fails === 0 ? null : passes / (passes + fails) };
+  });
+  if (checks.length === 0) return <Empty>This run has no checks.</Empty>;
+  return (
+    <Table
+      title="Checks"
+      rows={checks}
+      keyOf={nameOf}
+      columns={[
+        NAME,
+        { title: "Passed", value: ({ passes }) => passes },
+        { title: "Failed", value: ({ fails }) => fails },
+        {
+          title: "Success",
+          value: ({ share }) => share,
+          cell: ({ share }) =>
+            share === null ? "never ran" : <Bar fraction={share} text={percent(share)} tone="good" />,
+        },
+      ]}
+    />
   );
 }
 
@@ -122,7 +125,7 @@ const TREND_COLUMNS: Column<NamedTrend>[] = [
   NAME,
   { title: "Count", value: ({ count }) => count },
   ...(["avg", "min", "med", "p(90)", "p(95)", "p(99)", "p(99.9)", "max"] as const).map((field) => ({
-    title: field,
+    title: heading(field),
     value: (trend: NamedTrend) => trend[field],
     cell: (trend: NamedTrend) => trendValue(trend.name, trend[field]),
   })),

@@ -8,21 +8,21 @@ import { causeOf } from "../../summary/failures.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
 import { subjectOf } from "../../summary/subject.ts";
-import { otherWarnings, verdictOf } from "../../summary/verdict.ts";
+import { tilesOf } from "../../summary/tiles.ts";
+import { bannerOf } from "../../summary/verdict.ts";
 import { warningText } from "../../summary/warnings.ts";
+import { clock, dateText, number, sentence } from "../../summary/words.ts";
 import { selectZones } from "../../summary/zones.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
-import { Badge, Empty, Notice, Problems, Tabs } from "../base/parts.tsx";
+import { Badge, Empty, Notice, Problems, Tabs, Tile } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
-import { clock, dateText, number, sentence } from "../base/words.ts";
 import { Charts } from "./charts.tsx";
 import { Controls, isPaused, RunAgain } from "./controls.tsx";
-import { Checks, Failures, Metrics, Slowest } from "./details.tsx";
+import { Checks, Failures, Metrics, Slowest, Thresholds } from "./details.tsx";
 import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
-import { Tiles } from "./tiles.tsx";
 import { Zones } from "./zones.tsx";
 
 /** `run` may differ from the id in the summary, because a stored run whose id was used again has a suffix. */
@@ -32,12 +32,13 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
   if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
   const failed = (summary.failures ?? []).reduce((sum, { count }) => sum + count, 0);
-  const unmet =
-    summary.thresholds.filter(isFailing).length + Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
+  const crossed = summary.thresholds.filter(isFailing).length;
+  const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
   const views: [name: string, view: VNode | undefined, alerts?: number][] = [
     ["Charts", <Charts summary={summary} />],
     ["Statistics", <Statistics summary={summary} earlier={earlier} />],
+    ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Failures", <Failures summary={summary} />, failed],
     ["Traces", summary.slowest && <Slowest summary={summary} />],
@@ -64,7 +65,11 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       </div>
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
-      <Tiles summary={summary} />
+      <dl class="tiles">
+        {tilesOf(summary).map((tile) => (
+          <Tile key={tile.name} {...tile} />
+        ))}
+      </dl>
       <Warnings summary={summary} failuresLink={current === "Failures" ? null : linkTo("runs", run, "failures")} />
       <Tabs label="Details of the run" tabs={tabs} />
       {view}
@@ -72,19 +77,16 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   );
 }
 
-/** The verdict lists this many reasons. The tab of the checks has all thresholds. */
-const MAX_REASONS = 10;
-
 function Verdict({ summary }: { summary: Summary }): VNode {
-  const { word, tone, headline, reasons, isShortened } = verdictOf(summary);
+  const { word, tone, headline, reasons } = bannerOf(summary);
   return (
     <div class={`verdict ${tone}`} role="status">
       <p>
         <strong>{word}</strong>: {headline}
       </p>
-      {isShortened && (
+      {reasons.length > 0 && (
         <ul>
-          {reasons.slice(0, MAX_REASONS).map((text) => (
+          {reasons.map((text) => (
             <li key={text}>{text}</li>
           ))}
         </ul>
@@ -127,12 +129,12 @@ function Title({ summary }: { summary: Summary }): VNode {
 
 /** A change of the load is left out, because the charts mark it. */
 function Warnings({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode | null {
-  const warnings = otherWarnings(summary).filter(({ topic }) => topic !== "load changed");
+  const warnings = bannerOf(summary).warnings.filter(({ topic }) => topic !== "load changed");
   const failure = failuresLink === null ? undefined : summary.failures?.[0];
   if (warnings.length === 0 && failure === undefined) return null;
   return (
     <ul class="notice problems warn">
-      {warnings.reverse().map((warning) => (
+      {warnings.map((warning) => (
         <li key={warningText(warning)}>{sentence(warningText(warning))}</li>
       ))}
       {failure !== undefined && (

@@ -6,10 +6,10 @@ import type { Summary, Trend } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, percent } from "../../summary/format.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
+import { currentOf } from "../../summary/timeline.ts";
+import { number } from "../../summary/words.ts";
 import { Bar, Empty } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";
-import { number } from "../base/words.ts";
-import { currentOf } from "./series.ts";
 
 /** An endpoint's part of the current rate is its part of the requests within this time. */
 const WINDOW_S = 5;

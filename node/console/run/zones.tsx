@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { heading } from "../../summary/words.ts";
 import { selectZones, zoneColumns, type ZoneRow } from "../../summary/zones.ts";
 import { Bar } from "../base/parts.tsx";
 import { type Column, Table } from "../base/table.tsx";
@@ -25,7 +26,7 @@ export function Zones({ summary }: { summary: Summary }): VNode {
         <Bar fraction={row.relativeP95} text={text(row)} tone={row.problems[0]?.tone ?? ""} />
       );
       return {
-        title: title.startsWith("p(") ? title : title[0]!.toUpperCase() + title.slice(1),
+        title: heading(title),
         value,
         cell: title === "p(95)" ? bar : text,
       };

@@ -9,14 +9,14 @@ import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
 import { isSameLoad } from "../../summary/run-figures.ts";
+import { completePoints } from "../../summary/timeline.ts";
+import { clock, counted, dateText, number } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
 import { Badge, Empty, Notice, Problems } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
-import { clock, counted, dateText, number } from "../base/words.ts";
-import { completePoints } from "../run/series.ts";
 
 const valueColumn = (title: string, field: "before" | "after"): Column<Change> => ({
   title,

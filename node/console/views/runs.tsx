@@ -4,11 +4,11 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { duration, percent } from "../../summary/format.ts";
 import type { Outcome } from "../../summary/outcome.ts";
+import { clock, dateText } from "../../summary/words.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
-import { clock, dateText } from "../base/words.ts";
 
 /** An entry of GET /api/v1/runs. The optional fields are those of a run that has ended. */
 export interface RunEntry {

@@ -4,12 +4,12 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import type { GeneratorVerdict, Summary } from "../../core/summary-type.ts";
 import { percent } from "../../summary/format.ts";
+import { counted, number } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { useTitle } from "../base/browser.ts";
 import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
-import { counted, number } from "../base/words.ts";
 import type { RunEntry } from "./runs.tsx";
 
 /** An entry of GET /api/v1/members. The load and the verdict are taken from the summary of a run. */

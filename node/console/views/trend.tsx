@@ -5,19 +5,18 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Summary } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
 import { lastingText, markOf, runTrend, trendCharts, trendNotes, type TrendRun } from "../../summary/trend.ts";
+import { dateText, number, sentence } from "../../summary/words.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
 import { Empty, Notice, Problems } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
-import { dateText, number, sentence } from "../base/words.ts";
 import { isActive, type RunEntry } from "./runs.tsx";
 
 /** The view shows this many runs, the newest ones. Each costs a request for its whole summary. */
 const MAX_RUNS = 50;
 const MAX_NOTICES = 10;
-const COLOURS = { med: "blue", "p(95)": "amber", "p(99)": "red", rate: "blue" } as const;
 
 export function Trend({ plan }: { plan: string }): VNode {
   const listing = usePoll<{ runs: RunEntry[] }>("runs?limit=1000", 10_000);
@@ -75,21 +74,8 @@ function Loaded({ summaries }: { summaries: readonly Summary[] }): VNode {
         <Notice key={note}>{sentence(note)}</Notice>
       ))}
       <div class="charts">
-        {charts.map(({ title, format, lines, changes }) => (
-          <Chart
-            key={title}
-            title={title}
-            format={format}
-            isOverRuns
-            atS={trend.runs.map((row) => row.number)}
-            lines={lines.map((line) => ({ ...line, colour: COLOURS[line.name] }))}
-            marks={changes.map((one) => ({
-              atS: one.number,
-              label: one.isWorse ? "worse" : "better",
-              text: lastingText(one),
-              colour: one.isWorse ? "red" : "green",
-            }))}
-          />
+        {charts.map((chart) => (
+          <Chart key={chart.title} {...chart} />
         ))}
       </div>
       <Table title="Newest first" rows={trend.runs.toReversed()} keyOf={({ run }) => run} columns={columns} />

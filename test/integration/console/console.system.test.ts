@@ -112,6 +112,7 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     first = await runOn(page);
     await until("10 requests a second", () => lastSecond() === 10);
     await page.locator(".chart canvas").first().waitFor();
+    assert.equal(await page.locator(".tile", { hasText: "Users" }).count(), 0, "a run at a rate shows no users");
   });
 
   it("sets the rate", async () => {
@@ -212,7 +213,8 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     for (const [tab, text] of [
       ["Statistics", FORMULA],
       ["Failures", `body: ${MARKUP}`],
-      ["Checks", "rate<0.01"],
+      ["Thresholds", "rate<0.01"],
+      ["Checks", "status"],
       ["Metrics", "Status 422"],
       ["Swarm", MARKUP],
     ] as const) {
@@ -249,7 +251,7 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
 
   it("opens a finished run with its verdict, and runs it again with its file", async () => {
     await page.goto(`${serviceUrl}/#/runs/${second}`);
-    await page.getByRole("status").getByText("FAILED: http_req_failed rate<0.01 crossed").waitFor();
+    await page.getByRole("status").getByText("FAILED: threshold http_req_failed rate<0.01 crossed").waitFor();
     await press(page, "Run again");
     await until("another run", async () => (await runOn(page)) !== second);
     await page.getByRole("heading", { name: "uploaded failed" }).waitFor();
@@ -301,8 +303,12 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
 
   it("has a tab for the zones only if there are several, which names the threshold of the slow one", async () => {
     assert.equal(await page.getByRole("link", { name: /^Zones/ }).count(), 0);
-    await page.route("**/api/v1/runs/zoned*", (route) => route.fulfill({ json: summaryWithZones(MARKUP) }));
+    await page.route("**/api/v1/runs/zoned*", (route) =>
+      route.fulfill({ json: { ...summaryWithZones(MARKUP), checks: {} } }),
+    );
     await page.goto(`${serviceUrl}/#/runs/zoned`);
+    await page.getByRole("link", { name: "Thresholds 1" }).waitFor();
+    await page.getByRole("link", { name: "Checks", exact: true }).waitFor();
     await follow(page, "Zones 1");
     await page.getByRole("row", { name: MARKUP }).getByText("must be p(95)<300, and is 400ms").waitFor();
     await page.getByRole("row", { name: /^us 2 20.00% 20.00% 200 1.00% 45ms 90ms/ }).waitFor();

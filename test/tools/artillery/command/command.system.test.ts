@@ -116,7 +116,7 @@ it("the page of a report claims no pass, because the file does not say whether e
   assert.equal((await runCli(["artillery", "report", file])).code, 0);
   const page = readFileSync(`${file}.html`, "utf8");
   assert.match(page, /INCOMPLETE[^]*whether ensure held/);
-  assert.doesNotMatch(page, /PASSED|class="outcome (?:good|bad)"/);
+  assert.doesNotMatch(page, /PASSED|class="badge (?:good|bad)"/);
 });
 
 it("finds the failures of each of 20,000 endpoints, also if its name looks like a counter's", async () => {
@@ -131,6 +131,6 @@ it("finds the failures of each of 20,000 endpoints, also if its name looks like 
   const file = write("many.json", JSON.stringify({ aggregate: { counters, summaries } }));
   assert.equal((await runCli(["artillery", "report", file])).code, 0);
   const text = readFileSync(`${file}.html`, "utf8").replace(/(?:<[^>]*>|\s)+/g, " ");
-  assert.match(text, / \/a\.codes\.500 717 \S+ 44\.\d+% /);
-  assert.match(text, / \/a 613 \S+ - /);
+  assert.match(text, / \/a\.codes\.500 717 317 \(44\.\d+%\) /);
+  assert.match(text, / \/a 613 – /);
 });

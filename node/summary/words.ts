@@ -1,6 +1,6 @@
-// Formats numbers and times for the console. Durations, sizes and shares use the notation of the summary.
+// Formats numbers and times for the console and the HTML reports. Durations, sizes and shares are in format.ts.
 
-import { trim } from "../../summary/format.ts";
+import { trim } from "./format.ts";
 
 const GROUPED = new Intl.NumberFormat("en", { maximumFractionDigits: 2 });
 
@@ -28,4 +28,10 @@ export function dateText(time: string): string {
 export function sentence(text: string): string {
   const start = /^[a-z]+ /.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
   return /[.?!]$/.test(start) ? start : `${start}.`;
+}
+
+/** Turns the name of a column in the text summary into its heading on a page. */
+export function heading(name: string): string {
+  if (name.startsWith("p(")) return name.replace(/[()]/g, "");
+  return { med: "Median", avg: "Average" }[name] ?? name[0]!.toUpperCase() + name.slice(1);
 }
