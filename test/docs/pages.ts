@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { read } from "../conventions/repository.ts";
 import { VERSIONED_FILES } from "./version.ts";
 
-/** Every `*-page.ts` in this folder exports the path of one file and a function that returns its current text. */
+/** Every `*-page.ts` in this folder is a page, or exports several as `PAGES`. `render` returns the current text. */
 export interface Page {
   readonly FILE: string;
   render(): string;
@@ -12,8 +12,8 @@ export interface Page {
 
 export async function loadPages(): Promise<Page[]> {
   const generators = readdirSync(import.meta.dirname).filter((name) => name.endsWith("-page.ts"));
-  const pages: Page[] = await Promise.all(generators.map((name) => import(`./${name}`)));
-  return [...pages, ...VERSIONED_FILES];
+  const modules = await Promise.all(generators.map((name) => import(`./${name}`)));
+  return [...modules.flatMap((module) => module.PAGES ?? module), ...VERSIONED_FILES];
 }
 
 /**
@@ -29,4 +29,8 @@ export function fillSections(file: string, sections: Record<string, string>): st
     text = `${text.slice(0, start)}${open}\n\n${content.trim()}\n\n${text.slice(end)}`;
   }
   return text;
+}
+
+export function pageWith(file: string, sections: Record<string, string>): Page {
+  return { FILE: file, render: () => fillSections(file, sections) };
 }

@@ -1,4 +1,4 @@
-// Generates the tables of docs/plans/reference.md from the plan schema, the built-in variables, the metrics and the limits.
+// Generates the tables of the plan reference from the plan schema, the built-in variables, the metrics and the limits.
 
 import { LIMITS } from "../../node/plan/defaults.ts";
 import { METHODS } from "../../node/plan/protocols/http.ts";
@@ -7,10 +7,8 @@ import { BUILTINS } from "../../node/plan/syntax/template.ts";
 import { AGGREGATORS, BY_SCENARIO_ONLY, type MetricName, METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { DURATION_PATTERN, formatDuration, RATE_PATTERN } from "../../node/plan/syntax/units.ts";
 import { code, listOf, table } from "./markdown.ts";
-import { fillSections } from "./pages.ts";
+import { pageWith } from "./pages.ts";
 import { render as renderSchema } from "./plan-schema-page.ts";
-
-export const FILE = "docs/plans/reference.md";
 
 /** The subset of JSON Schema that the plan schema uses. */
 interface JsonSchema {
@@ -33,7 +31,7 @@ interface JsonSchema {
 const ROOT: JsonSchema = JSON.parse(renderSchema());
 
 const METRIC_DESCRIPTIONS: Record<MetricName, string> = {
-  http_reqs: "Requests that have ended, including failed ones, gRPC calls and messages.",
+  http_reqs: "Requests that have ended, including failed ones.",
   http_req_duration: "Time from the actual start of a request to its last byte. Unlike in k6, it includes connecting.",
   http_req_latency: "Time from the scheduled start of a request to its last byte.",
   http_req_blocked: "Time before a connection could be opened.",
@@ -119,13 +117,44 @@ function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }:
   return type === "object" ? "map" : type === "array" ? "list" : [type ?? "any"].flat().join(", ");
 }
 
+const AS_CHECK = "As in [`expect`](reference-steps.md#checks).";
+/** The schema repeats the description of another key for these. */
+const REFERRALS: Record<string, string> = {
+  "wait.json": AS_CHECK,
+  "wait.body": AS_CHECK,
+  "until.json": AS_CHECK,
+  "until.body": AS_CHECK,
+  "will.qos": "As for `publish`.",
+  "proxies.https": "The same for `https://`.",
+  "proxies.ws": "The same for `ws://`.",
+  "proxies.wss": "The same for `wss://`.",
+};
+
 /** Returns one row per key. */
 function keyRows(map: JsonSchema, keys = Object.keys(map.properties!), prefix = ""): string[][] {
   return keys.map((key) => {
     const schema = map.properties![key]!;
     const required = map.required?.includes(key) ? "Required. " : "";
-    return [code(prefix + key), typeOf(schema), required + schema.description!];
+    const description = REFERRALS[prefix + key] ?? schema.description!;
+    return [code(prefix + key), ...withoutConventions(typeOf(schema), required + description)];
   });
+}
+
+/** An editor shows each description alone. The reference states its conventions once, and has a column for the type. */
+function withoutConventions(type: string, description: string): [type: string, description: string] {
+  const TEMPLATE = /,? as a (?:text )?template(?=[.:])/;
+  const VALUES = / The values are templates\./;
+  const BYTES = / Bytes are written as .*base64 \}`\./;
+  let shown = TEMPLATE.test(description) ? type.replace("string", "template") : type;
+  if (VALUES.test(description)) shown = shown.replace("map", "map of templates");
+  if (BYTES.test(description)) shown = shown.replace("map", "bytes");
+  const text = description
+    .replace(type.includes("string") ? TEMPLATE : "", "")
+    .replace(VALUES, "")
+    .replace(BYTES, "")
+    .replace(/ (?:across|of) the whole swarm|, relative to the plan,?(?=[. ])| Default: `?false`?\.$/g, "")
+    .replace(/^If true, (?!.*if false)(.)/, (_, first) => first.toUpperCase());
+  return [shown, text];
 }
 
 /** Returns the rows of a map, followed by those of the maps under its `nested` keys. */
@@ -153,10 +182,13 @@ function tablesWithoutRepeats(): (rows: readonly string[][]) => string {
 const keysExcept = (map: JsonSchema, except: readonly string[]) =>
   Object.keys(map.properties!).filter((key) => !except.includes(key));
 
+const BROKERS = ["MQTT", "NATS", "AMQP", "Kafka", "Redis"];
+
 function scenarioSections(executors: readonly JsonSchema[]): Record<string, string> {
   const first = executors[0]!;
   const common = Object.keys(first.properties!).filter((key) => executors.every((each) => key in each.properties!));
   const [executorTable, loginTable] = [tablesWithoutRepeats(), tablesWithoutRepeats()];
+  const brokers = BROKERS.map((name) => name.toLowerCase());
   const sections = executors.map((executor) => {
     const stage = executor.properties!["stages"]?.items;
     const rows = keyRows(executor, keysExcept(executor, common));
@@ -166,15 +198,19 @@ function scenarioSections(executors: readonly JsonSchema[]): Record<string, stri
     return `### ${executor.properties!["executor"]!.const}\n\n${executor.description}\n\n${executorTable(rows)}`;
   });
   return {
-    scenario: keyTable(keyRows(first, common.toSpliced(common.indexOf("executor"), 1))),
+    scenario: keyTable([
+      ...keyRows(
+        first,
+        common.filter((key) => key !== "executor" && !brokers.includes(key)),
+      ),
+      [brokers.map(code).join(", "), "map", "The [connection](reference-protocols.md#mqtt-settings) of each VU."],
+    ]),
     executors: sections.join("\n\n"),
     http: keyTable(keyRows(first.properties!["http"]!)),
-    connections: ["MQTT", "NATS", "AMQP", "Kafka", "Redis"]
-      .map((name) => {
-        const settings = shapesOf(first.properties![name.toLowerCase()]!)[0]!;
-        return `## ${name} settings\n\n${loginTable(rowsWith(settings, "will"))}`;
-      })
-      .join("\n\n"),
+    connections: BROKERS.map((name) => {
+      const settings = shapesOf(first.properties![name.toLowerCase()]!)[0]!;
+      return `## ${name} settings\n\n${loginTable(rowsWith(settings, "will"))}`;
+    }).join("\n\n"),
   };
 }
 
@@ -186,7 +222,6 @@ const STEP_TITLES = {
   publish: "Publishing to a broker",
   subscribe: "Subscriptions",
   redis: "Redis commands",
-  think: "Pauses",
 };
 
 /** The names of all steps mean the same, and differ only in their defaults. */
@@ -205,6 +240,7 @@ function stepSections(step: JsonSchema): Record<string, string> {
     steps: Object.entries(STEP_TITLES)
       .map(([key, title]) => `## ${title}\n\n${stepTable(stepRows(key))}`)
       .join("\n\n"),
+    pause: keyTable(stepRows("think")),
     choose: keyTable([
       ...keyRows(shapeWithKey(step, "choose")),
       ...keyRows(shapeWithKey(step, "choose").properties!["choose"]!.items!, undefined, "choose[]."),
@@ -217,11 +253,13 @@ function stepSections(step: JsonSchema): Record<string, string> {
   };
 }
 
-export function render(): string {
+function allSections(): Record<string, string> {
   const { scenarios, data, thresholds } = ROOT.properties!;
   const executors = shapesOf(scenarios!.additionalProperties!);
-  const dataTable = tablesWithoutRepeats();
-  return fillSections(FILE, {
+  const dataRows = shapesOf(data!.additionalProperties!)
+    .filter(({ properties }) => properties!["rowCount"] === undefined)
+    .flatMap((shape) => keyRows({ ...shape, required: [] }));
+  return {
     plan: keyTable(rowsWith(ROOT, "start", "observe", "trace", "proxies")),
     ...scenarioSections(executors),
     ...stepSections(executors[0]!.properties!["flow"]!.items!),
@@ -237,10 +275,7 @@ export function render(): string {
       Object.values(FUNCTIONS).map(({ usage, description }) => [code(usage), description]),
     ),
     tls: keyTable(keyRows(ROOT.properties!["tls"]!)),
-    data: shapesOf(data!.additionalProperties!)
-      .filter(({ properties }) => properties!["rowCount"] === undefined)
-      .map((shape) => `${shape.description}\n\n${dataTable(keyRows(shape))}`)
-      .join("\n\n"),
+    data: keyTable(dataRows.filter(([key], i) => dataRows.findLastIndex(([other]) => other === key) === i)),
     threshold: keyTable(keyRows(shapeWithKey(thresholds!.additionalProperties!.items!, "threshold"))),
     metrics: table(
       ["Metric", "Type", "Tags of", "Description"],
@@ -264,5 +299,16 @@ export function render(): string {
         return [description, key === "durationMs" ? formatDuration(limit) : number(limit)];
       }),
     ),
-  });
+  };
 }
+
+const { steps, connections, ...rest } = allSections();
+const OF_STEPS = "request part pause choose loop expect tests capture variables functions".split(" ");
+const only = (isOfSteps: boolean) =>
+  Object.fromEntries(Object.entries(rest).filter(([name]) => OF_STEPS.includes(name) === isOfSteps));
+
+export const PAGES = [
+  pageWith("docs/plans/reference.md", only(false)),
+  pageWith("docs/plans/reference-steps.md", only(true)),
+  pageWith("docs/plans/reference-protocols.md", { steps, connections }),
+];

@@ -1,11 +1,11 @@
-// Generates the fields of the JSON summary in docs/results.md from their types and comments. The source is read as text,
+// Generates the fields of the JSON summary in docs/results/files.md from their types and comments. The source is read as text,
 // by the indentation that the formatter gives it, because TypeScript 7 has no stable API.
 
 import { read } from "../conventions/repository.ts";
 import { code, table } from "./markdown.ts";
 import { fillSections } from "./pages.ts";
 
-export const FILE = "docs/results.md";
+export const FILE = "docs/results/files.md";
 
 const COMMENT = /\/\*\*.*?\*\//gs;
 const DECLARATION = /^export (?:interface (\w+) (\{.*?^\})|type (\w+) =(.*?);$)/gms;
@@ -28,6 +28,7 @@ function textOf(comment = ""): string {
   const text = comment.replace(/\s+(\* )?/g, " ").trim();
   return text
     .replace(/ (?:It|The field) is absent if [^.]*\.$/, "")
+    .replace(/^Present (if|while) /, (_, word) => `${word[0].toUpperCase()}${word.slice(1)} `)
     .replace(/^This (?:is )?(.)/, (_, first) => first.toUpperCase());
 }
 
@@ -39,8 +40,13 @@ export function render(): string {
     `${code(shapeOf(type))} ${textOf(comment)}`.trim(),
   ]);
   if (fields.length !== Summary.match(/^ {2}\w/gm).length) throw new Error("a field of Summary was not recognised");
+  // Fields that have the same type and no comment share a row.
+  const rows = [...Map.groupBy(fields, ([, content]) => content)].map(([content, all]) => [
+    all.map(([name]) => name).join(", "),
+    content,
+  ]);
   const shapes = Object.entries(types).map(([name, type]) => [code(name), code(shapeOf(type))]);
   return fillSections(FILE, {
-    fields: `${table(["Field", "Content"], fields)}\n\n${table(["Type", "Shape"], shapes)}`,
+    fields: `${table(["Field", "Content"], rows)}\n\n${table(["Type", "Shape"], shapes)}`,
   });
 }

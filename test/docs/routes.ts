@@ -18,7 +18,12 @@ export async function routeTable(): Promise<string> {
   const rows = Object.keys(paths)
     .toSorted()
     .flatMap((path) => Object.entries(paths[path]).map(([method, route]) => rowOf(method, path, route)));
-  return table(["Route", "Purpose"], rows);
+  // Routes with the same purpose share a row.
+  const purposes = [...Map.groupBy(rows, ([, purpose]) => purpose)];
+  return table(
+    ["Route", "Purpose"],
+    purposes.map(([purpose, all]) => [all.map(([route]) => route).join(", "), purpose]),
+  );
 }
 
 function rowOf(method: string, path: string, { summary, parameters = [], responses }): string[] {

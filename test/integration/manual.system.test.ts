@@ -7,7 +7,7 @@ import { it } from "node:test";
 import { FILES, read } from "../conventions/repository.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
 
-const PAGES = FILES.filter((file) => /^(README|docs\/(plans\/|protocols\/)?[^/]+)\.md$/.test(file));
+const PAGES = FILES.filter((file) => /^(README|docs\/((cli|plans|protocols|results)\/)?[^/]+)\.md$/.test(file));
 
 const blocksOf = (file: string, language: string) =>
   [...read(file).matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "gs"))].map(([, block]) => block!);

@@ -5,7 +5,7 @@ import { LIMITS } from "../defaults.ts";
 interface Signature {
   /** These are the smallest and the largest number of arguments. */
   readonly arity: readonly [min: number, max: number];
-  /** The usage and the description appear in docs/plans/reference.md. */
+  /** The usage and the description appear in the step reference. */
   readonly usage: string;
   readonly description: string;
 }

@@ -3,7 +3,7 @@
 import { type Expression, type Reference, parseUpTo, referencesOf } from "./expression.ts";
 import { type Read, bad, good, valid } from "./read-result.ts";
 
-/** The variables that are available in every template, with their descriptions for docs/plans/reference.md. */
+/** The variables that are available in every template, with their descriptions for the step reference. */
 export const BUILTINS = {
   iterationInTest:
     "The number of the iteration across the whole swarm, from 0. With `constant-vus` and `ramping-vus` the " +
