@@ -5,6 +5,10 @@ import { dirname, join, relative } from "node:path";
 
 const DOCS = dirname(import.meta.dirname);
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_SHA: commit, DOCS_BASE: base = "/" } = process.env;
+const VERSION = JSON.parse(readFileSync(join(DOCS, "../package.json"), "utf8")).version;
+const LOGO =
+  "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 24 24' fill='%232f81f7'%3E" +
+  "%3Ccircle cx='12' cy='6' r='5'/%3E%3Ccircle cx='5' cy='18' r='5'/%3E%3Ccircle cx='19' cy='18' r='5'/%3E%3C/svg%3E";
 const REPOSITORY = server && name ? `${server}/${name}/blob/${commit ?? "HEAD"}` : null;
 
 /** @param {string} page */
@@ -60,6 +64,16 @@ function labelCells({ tokens }) {
   }
 }
 
+/** Wraps each task of the home page, which is a heading and a list, so that style.css can set them in columns. */
+function boxTasks(state) {
+  if (state.env.relativePath !== "index.md") return;
+  const tag = (nesting) => Object.assign(new state.Token("task", "section", nesting), { block: true });
+  state.tokens = state.tokens.flatMap((token) => {
+    if (token.type === "heading_open" && token.tag === "h2") return [tag(1), token];
+    return token.type === "bullet_list_close" ? [token, tag(-1)] : [token];
+  });
+}
+
 /** People search with whole questions. These functions are sent to the browser as text, so they can use nothing else. */
 const miniSearch = {
   options: {
@@ -80,7 +94,10 @@ export default {
   title: "loadswarm",
   description: "A load tester made of identical agents, with no orchestrator.",
   base,
-  head: [["style", {}, readFileSync(join(DOCS, ".vitepress/style.css"), "utf8")]],
+  head: [
+    ["link", { rel: "icon", href: LOGO }],
+    ["style", {}, readFileSync(join(DOCS, ".vitepress/style.css"), "utf8")],
+  ],
   srcExclude: [".vitepress/**"],
   markdown: {
     // The pages have no HTML, and their braces are loadswarm's templates.
@@ -101,9 +118,23 @@ export default {
       });
       markdown.core.ruler.push("repository", linkToRepository);
       markdown.core.ruler.push("cells", labelCells);
+      markdown.core.ruler.push("tasks", boxTasks);
       const render = markdown.renderer.render.bind(markdown.renderer);
       markdown.renderer.render = (...all) => `<div v-pre>${render(...all)}</div>`;
     },
   },
-  themeConfig: { sidebar, search: { provider: "local", options: { miniSearch } }, outline: [2, 3] },
+  transformPageData(page) {
+    if (page.relativePath === "index.md")
+      Object.assign(page.frontmatter, { pageClass: "front", sidebar: false, aside: false, next: false });
+  },
+  themeConfig: {
+    logo: LOGO,
+    nav: [
+      { text: "Tutorial", link: "/tutorial" },
+      { text: `Version ${VERSION}`, link: "/install" },
+    ],
+    sidebar,
+    search: { provider: "local", options: { miniSearch } },
+    outline: [2, 3],
+  },
 };
