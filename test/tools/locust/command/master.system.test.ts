@@ -94,6 +94,7 @@ TENANT = os.getenv("TENANT", "default")
 class Settings:
     worker_count = test_start = 3
 ${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ["GIVEN"], os.getenv("late".upper(), "unset")]))
+        self.client.get("/".join(["", os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["SHOP_TOKEN"]]))
         self.environment.process_exit_code = Settings.worker_count`)}`,
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),
   "lasting.py": HEAD + userWith('self.client.get(f"/w/{runner.worker_index}/{os.getpid()}")', 0.2),
@@ -145,7 +146,7 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
   const agents = [];
   let to = "";
   before(async () => {
-    const config = { listen: "127.0.0.1:0", api: "127.0.0.1:0" };
+    const config = { listen: "127.0.0.1:0", api: "127.0.0.1:0", sharedVariables: ["SHOP_TOKEN"] };
     agents.push(await startOwnAgent(config));
     for (let i = 0; i < 2; i++) agents.push(await startOwnAgent({ ...config, join: [agents[0].listen] }));
     to = `--to ${agents[0].apiUrl}`;
@@ -172,11 +173,15 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
   it("sends the variables that a file reads, and takes none of its own names for Locust's", async (t) => {
     using target = await startTarget();
     // The agents run in this process.
-    Object.assign(process.env, { AREA: "agent", GIVEN: "agent" });
-    t.after(() => ["AREA", "GIVEN"].forEach((name) => delete process.env[name]));
+    const own = { AREA: "agent", GIVEN: "agent", AWS_SECRET_ACCESS_KEY: "agent", SHOP_TOKEN: "shared" };
+    Object.assign(process.env, own);
+    t.after(() => Object.keys(own).forEach((name) => delete process.env[name]));
     const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag ${to}`).replace("HOST", target.url);
-    const { code, stderr } = await ours(line, { ...place, env: { TENANT: "blue", AREA: "user", LATE: "user" } });
-    assert.deepEqual([code, target.received], [3, Array(3).fill("GET /blue/agent/flag/unset")], stderr);
+    const env = { TENANT: "blue", AREA: "user", LATE: "user", AWS_SECRET_ACCESS_KEY: "user", SHOP_TOKEN: "user" };
+    const { code, stderr } = await ours(line, { ...place, env });
+    const expected = ["GET /blue/agent/flag/unset", "GET /user/shared"].flatMap((each) => Array(3).fill(each));
+    assert.deepEqual([code, target.received.sort()], [3, expected], stderr);
+    assert.match(stderr, /own AWS_SECRET_ACCESS_KEY may be a secret/);
     assert.match(stderr, /\bLATE\b/);
   });
 
