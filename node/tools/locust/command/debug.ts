@@ -10,7 +10,6 @@ import { printable } from "../../../common/printable.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import { type GuardPolicy, networksOf } from "../../../engine/base/guard.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { errorOfFault, type Fault } from "../loader/inspection.ts";
 import { settingsOf } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
@@ -48,7 +47,7 @@ export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values
   const masking = values["show-secrets"] ? NO_MASKING : new Secrets(plan);
   const root = locust.cwd.split("/").reduce((folder, part) => (part === "." ? folder : dirname(folder)), resolve());
   const settings = { ...locust, files: locust.files.map((file) => resolve(root, file)), pythonPath: [] };
-  const result = (await runPythonJob({
+  const result = await runPythonJob<{ entries: Entry[] }>({
     python: findPython(values.python, io.env),
     module: "debug_users",
     cwd: ".",
@@ -56,8 +55,7 @@ export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values
     input: { settings, guard: networksOf(guard), tasks: TASKS },
     timeoutMs: TIMEOUT_MS,
     onOutput: (line, _, end) => io.stderr.write(masking.text(line) + end),
-  })) as { entries: Entry[] } | { error: Fault };
-  if ("error" in result) throw errorOfFault(result.error);
+  });
   for (const entry of result.entries)
     for (const line of linesOf(entry, { masking, hasFullBodies: values["full-bodies"] }))
       io.stdout.write(`${printable(line)}\n`);

@@ -7,9 +7,9 @@ import type { OwnOption } from "../../../common/locust-form.ts";
 import { printable } from "../../../common/printable.ts";
 import type { Letter } from "../../../engine/base/mail-schema.ts";
 import { MessageProcess, type OnOutput } from "../../../engine/child/process.ts";
-import { errorOfFault, type Fault, type Inspection } from "../loader/inspection.ts";
+import type { Inspection } from "../loader/inspection.ts";
 import type { MasterKind } from "../plan/types.ts";
-import { pythonCommand } from "../runtime/python.ts";
+import { errorOfFault, type Fault, pythonCommand } from "../runtime/python.ts";
 import type { Options } from "./flags.ts";
 
 /** What Locust knows when it is about to start its runner. */
@@ -26,11 +26,11 @@ export interface MasterJob {
 }
 
 type Message =
-  | ({ readonly type: "loaded" } & Started)
-  | { readonly type: "error"; readonly error: Fault }
-  | { readonly type: "stop" }
-  | ({ readonly type: "post"; readonly member: string } & Letter)
-  | { readonly type: "exit"; readonly code: number };
+  | ({ readonly kind: "loaded" } & Started)
+  | Fault
+  | { readonly kind: "stop" }
+  | ({ readonly kind: "post"; readonly member: string } & Letter)
+  | { readonly kind: "exit"; readonly code: number };
 
 /** Locust ends with exit code 1 if it cannot load a file. */
 class CannotLoad extends LoadswarmError {
@@ -56,12 +56,12 @@ export class LocustMain implements Disposable {
     const onOutput: OnOutput = (line, stream, end) => void io[stream].write(line + end);
     const command = pythonCommand({ python, module, cwd: ".", env: io.env });
     this.#process = new MessageProcess(command, onOutput, (message) => {
-      if (message.type === "loaded") started.resolve(message);
-      else if (message.type === "stop") this.onStop();
-      else if (message.type === "post") this.onPost(message.member, { process: message.process, data: message.data });
-      else if (message.type === "exit") code = message.code;
+      if (message.kind === "loaded") started.resolve(message);
+      else if (message.kind === "stop") this.onStop();
+      else if (message.kind === "post") this.onPost(message.member, { process: message.process, data: message.data });
+      else if (message.kind === "exit") code = message.code;
       else {
-        const { message: text, hint } = errorOfFault(message.error);
+        const { message: text, hint } = errorOfFault(message);
         if (!this.#isResumed) return started.reject(new CannotLoad("PLAN_INVALID", text, hint));
         io.stderr.write(`loadswarm: ${printable(text)}\n`);
         code = 1;

@@ -1,7 +1,5 @@
 // Has real Locust import the locustfiles in the user's Python, to learn their classes, their shape and their files.
 
-import { relative } from "node:path";
-import { PlacedError } from "../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import type { Context } from "../../../loader/source.ts";
@@ -44,19 +42,6 @@ export interface Inspection {
   readonly master: { readonly kind: MasterKind; readonly names: readonly string[] } | null;
 }
 
-export interface Fault {
-  readonly message: string;
-  readonly hint: string;
-  readonly file?: string | null;
-  readonly line?: number | null;
-}
-
-export function errorOfFault({ message, hint, file, line }: Fault): LoadswarmError {
-  return file && line
-    ? new PlacedError("PLAN_INVALID", { file: relative(".", file), line, column: 1 }, message, hint)
-    : new LoadswarmError("PLAN_INVALID", message, hint);
-}
-
 /** `files` are absolute. @throws LoadswarmError if Python, Locust or the files cannot be loaded */
 export async function inspect(
   files: readonly string[],
@@ -70,7 +55,7 @@ export async function inspect(
   }
   const inherited = origin === "user" ? env : Object.fromEntries(VARIABLES_ON_AGENT.map((name) => [name, env[name]]));
   const own = Object.entries(settings.env ?? {}).map(([name, value]) => [name, String(value)]);
-  const result = (await runPythonJob({
+  return runPythonJob<Inspection>({
     // The process that loads an upload may not look for files, and the agent has already found its Python.
     python: origin === "upload" ? options.python! : findPython(options.python, env),
     module: "inspect_file",
@@ -79,7 +64,5 @@ export async function inspect(
     input: { settings: { ...settings, files }, isOffline: origin === "upload" },
     timeoutMs: TIMEOUT_MS,
     onOutput: (text) => log({ level: "info", text }),
-  })) as Inspection | { error: Fault };
-  if ("error" in result) throw errorOfFault(result.error);
-  return result;
+  });
 }

@@ -11,7 +11,7 @@ from locust.env import Environment
 from locust.rpc import Message
 
 posts = []
-sys.modules["loadswarm_locust.pipe"] = SimpleNamespace(send=posts.append, send_soon=posts.append)
+sys.modules["loadswarm_locust.pipe"] = SimpleNamespace(send_soon=lambda post, **_: posts.append(post))
 from loadswarm_locust import deals, master, protocol  # noqa: E402
 
 WORKERS = int(sys.argv[1])

@@ -32,7 +32,7 @@ WITHOUT_LOAD = {
 
 
 def fail(error: dict[str, Any]) -> NoReturn:
-    pipe.send({"type": "error", "error": error})
+    pipe.send({"kind": "failed", **error})
     sys.exit(1)
 
 
@@ -150,7 +150,7 @@ class Command:
         options.spawn_rate = getattr(options, "spawn_rate", None) or 1
         pipe.send(
             {
-                "type": "loaded",
+                "kind": "loaded",
                 "options": self._options(),
                 "ownOptions": [describe_option(action, self._given) for action in self._own_actions],
                 "inspection": describe(environment, self._locustfiles, self._project),
@@ -186,18 +186,12 @@ class Command:
             gevent.sleep(stats.CSV_STATS_INTERVAL_SEC + 0.1)
 
 
-def main() -> None:
-    job = pipe.receive()
-    if job is None:
-        return
+def main(job: dict[str, Any]) -> None:
     sys.argv = ["locust", *job["argv"]]
-    try:
-        loading.import_locust()
-    except loading.LoadError as error:
-        fail(error.as_dict())
+    loading.import_locust()
     pipe.cooperate()
     try:
         Command(job["ourFlags"]).run()
     except SystemExit as end:
-        pipe.send({"type": "exit", "code": loading.exit_code_of(end.code)})
+        pipe.send({"kind": "exit", "code": loading.exit_code_of(end.code)})
         raise

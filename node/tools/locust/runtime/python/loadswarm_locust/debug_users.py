@@ -67,21 +67,16 @@ def _run_user(environment: Any, user_class: Any, tasks: int) -> None:
     TaskSet.execute_next_task = execute
 
 
-def main() -> None:
-    job = pipe.receive()
-    try:
-        loading.import_locust()
-        from .guard import Guard
+def main(job: dict[str, Any]) -> None:
+    loading.import_locust()
+    from .guard import Guard
 
-        Guard(job["guard"], lambda _host: None).install()
-        loaded = loading.load(job["settings"])
-        logging.basicConfig(level=job["settings"]["logLevel"], format="%(levelname)s %(name)s: %(message)s")
-        environment = loaded.environment
-        transcript = Transcript(environment)
-        loading.fire_init(loaded)
-    except loading.LoadError as error:
-        pipe.send({"error": error.as_dict()})
-        return
+    Guard(job["guard"], lambda _host: None).install()
+    loaded = loading.load(job["settings"])
+    logging.basicConfig(level=job["settings"]["logLevel"], format="%(levelname)s %(name)s: %(message)s")
+    environment = loaded.environment
+    transcript = Transcript(environment)
+    loading.fire_init(loaded)
     getattr(environment, "_filter_tasks_by_tags", lambda: None)()
     environment.events.test_start.fire(environment=environment)
     for user_class in environment.user_classes:

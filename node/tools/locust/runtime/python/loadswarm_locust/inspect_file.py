@@ -16,16 +16,10 @@ def refuse_connections(event: str, arguments: tuple[Any, ...]) -> None:
         raise PermissionError("an uploaded locustfile may not use the network while it is imported")
 
 
-def main() -> None:
-    job = pipe.receive()
-    if job is None:
-        return
+def main(job: dict[str, Any]) -> None:
     project = ProjectFiles()
     if job["isOffline"]:
         sys.addaudithook(refuse_connections)
     locustfiles = [os.path.abspath(file) for file in job["settings"]["files"]]
-    try:
-        environment = loading.load(job["settings"]).environment
-        pipe.send(describe(environment, locustfiles, project, job["settings"]["durationMs"]))
-    except loading.LoadError as error:
-        pipe.send({"error": error.as_dict()})
+    environment = loading.load(job["settings"]).environment
+    pipe.send(describe(environment, locustfiles, project, job["settings"]["durationMs"]))

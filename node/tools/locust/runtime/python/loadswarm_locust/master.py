@@ -129,7 +129,8 @@ class Master(Swarm):
     def send_to_client(self, message: Any) -> None:
         if (worker := self._workers.get(message.node_id)) is not None:
             member, process = worker.place
-            pipe.send_soon({"type": "post", "member": member, "process": process, "data": protocol.packed(message)})
+            post = {"kind": "post", "member": member, "process": process, "data": protocol.packed(message)}
+            pipe.send_soon(post, expects_more=not self._inbox.empty())
 
     def _tell(self, client_id: str, kind: str, data: Any) -> None:
         self.send_to_client(Message(kind, data, client_id))

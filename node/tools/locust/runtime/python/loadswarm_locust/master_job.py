@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import os
+from typing import Any
 
 from . import loading, pipe
 
 
-def main() -> None:
-    job = pipe.receive()
-    if job is None:
-        return
+def main(job: dict[str, Any]) -> None:
     try:
         loading.import_locust()
         pipe.cooperate()
@@ -22,7 +20,7 @@ def main() -> None:
         log.setup_logging(settings["logLevel"], None)
         loaded = loading.load(settings, create_runner=lambda _environment: None)
         environment = loaded.environment
-        pipe.send({"type": "loaded"})
+        pipe.send({"kind": "loaded"})
         resumed = pipe.receive()
         if resumed is None:
             os._exit(1)
@@ -34,9 +32,6 @@ def main() -> None:
         code = environment.process_exit_code or 0
         if hasattr(environment.events, "quit"):
             environment.events.quit.fire(exit_code=code)
-    except loading.LoadError as error:
-        pipe.send({"type": "error", "error": error.as_dict()})
-        os._exit(1)
     except SystemExit as end:
         code = end.code
-    pipe.send({"type": "exit", "code": loading.exit_code_of(code)})
+    pipe.send({"kind": "exit", "code": loading.exit_code_of(code)})

@@ -65,13 +65,16 @@ def send(message: Message) -> None:
     _flush()
 
 
-def send_soon(message: Message) -> None:
-    """Keeps the order of messages, but like Locust's sockets lets no other greenlet run before it returns."""
+def send_soon(message: Message, expects_more: bool = False) -> None:
+    """Keeps the order of messages, but like Locust's sockets lets no other greenlet run before it returns.
+
+    With `expects_more`, the message leaves together with those that follow before this greenlet waits.
+    """
     import gevent
 
     line = _line(message)
     with suppress(OSError):
-        line = line if _unsent else line[os.write(_OUT, line) :]
+        line = line if _unsent or expects_more else line[os.write(_OUT, line) :]
     if line and not _unsent:
         gevent.spawn(_flush)
     _unsent.extend(line)

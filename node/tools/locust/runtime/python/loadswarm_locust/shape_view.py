@@ -6,10 +6,10 @@ import time
 from typing import Any, Callable
 
 from gevent.event import Event
-from locust.stats import RequestStats, StatsEntry
+from locust.stats import RequestStats
 
 from . import pipe
-from .bounded_stats import forget_old_seconds
+from .swarm_runner import fill
 
 #: The first look at the statistics waits this long for them, so that an agent that joins does not decide on none.
 FIRST_WAIT_SECONDS = 3
@@ -34,6 +34,7 @@ class ShapeView:
         self._is_alone = is_alone
         #: The agent gathers the swarm's statistics only once the shape has looked at them.
         self._swarm: Any = None
+        self._updated_at: float | None = None
         self._arrived = Event()
         overlay = _Overlay(environment, stats=self._stats, runner=lambda: self.runner)
         self.runner: Any = _Overlay(
@@ -48,28 +49,9 @@ class ShapeView:
         return self._own if self._swarm is None else self._swarm
 
     def take(self, entries: list[dict[str, Any]]) -> None:
-        """Takes the totals so far, and adds what is new in them like the report of a worker."""
-        if self._swarm is None:
-            return
-        now = time.time()
-        added = StatsEntry(self._swarm, "Aggregated", "")
-        for entry in entries:
-            known = self._swarm.get(entry["name"], entry["method"])
-            new = StatsEntry(self._swarm, entry["name"], entry["method"])
-            new.num_requests = entry["requests"] - known.num_requests
-            if new.num_requests <= 0:
-                continue
-            new.num_failures = entry["failures"] - known.num_failures
-            new.total_response_time = entry["totalMs"] - known.total_response_time
-            new.total_content_length = entry["bytes"] - known.total_content_length
-            new.min_response_time, new.max_response_time = entry["minMs"], entry["maxMs"]
-            new.response_times = {ms: count - known.response_times.get(ms, 0) for ms, count in entry["times"]}
-            new.last_request_timestamp = now
-            if self._arrived.is_set():
-                new.num_reqs_per_sec = {int(now): new.num_requests}
-                new.num_fail_per_sec = {int(now): new.num_failures}
-            known.extend(new)
-            added.extend(new)
-        self._swarm.total.extend(added)
-        forget_old_seconds(self._swarm)
-        self._arrived.set()
+        """Totals that lack an agent may be lower than the last ones, and are left out."""
+        if self._swarm is not None and sum(each["requests"] for each in entries) >= self._swarm.total.num_requests:
+            now = time.time()
+            fill(self._swarm, entries, self._updated_at, now)
+            self._updated_at = now
+            self._arrived.set()

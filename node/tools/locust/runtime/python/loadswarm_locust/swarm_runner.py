@@ -44,6 +44,46 @@ def error_of(text: str) -> Exception | str:
     return CatchResponseError(message) if call[1] == "CatchResponseError" else Failure(text, message)
 
 
+def fill(all_stats: Any, entries: list[dict[str, Any]], since: float | None, now: float) -> None:
+    """Sets Locust's statistics to the swarm's totals. What is new counts for the rates after `since`, if given."""
+    seconds = range(0) if since is None else range(min(int(since), int(now) - 1), int(now))
+    for entry in entries:
+        target = all_stats.get(entry["name"], entry["method"])
+        target.start_time = all_stats.total.start_time
+        _fill_entry(target, [entry], seconds, now)
+    _fill_entry(all_stats.total, entries, seconds, now)
+    forget_old_seconds(all_stats)
+
+
+def _fill_entry(target: Any, entries: list[dict[str, Any]], seconds: range, now: float) -> None:
+    requests = sum(entry["requests"] for entry in entries)
+    failures = sum(entry["failures"] for entry in entries)
+    if requests != target.num_requests:
+        if target.use_response_times_cache:
+            target._cache_response_times(int(time.time()) - 1)
+        target.last_request_timestamp = now
+    _spread(target.num_reqs_per_sec, requests - target.num_requests, seconds)
+    _spread(target.num_fail_per_sec, failures - target.num_failures, seconds)
+    target.num_requests = requests
+    target.num_failures = failures
+    target.total_response_time = sum(entry["totalMs"] for entry in entries)
+    target.total_content_length = sum(entry["bytes"] for entry in entries)
+    timed = [entry for entry in entries if entry["times"]]
+    target.min_response_time = min((entry["minMs"] for entry in timed), default=None)
+    target.max_response_time = max((entry["maxMs"] for entry in timed), default=0)
+    target.response_times.clear()
+    for time_ms, count in (bucket for entry in timed for bucket in entry["times"]):
+        target.response_times[time_ms] = target.response_times.get(time_ms, 0) + count
+    target.num_none_requests = requests - sum(target.response_times.values())
+
+
+def _spread(per_second: dict[int, int], count: int, seconds: range) -> None:
+    """Divides what is new among the seconds since the last report."""
+    for index, second in enumerate(seconds):
+        if (share := (count + index) // len(seconds)) > 0:
+            per_second[second] = per_second.get(second, 0) + share
+
+
 class Swarm:
     def __init__(self, runner: Any) -> None:
         self.runner, self.stats, self.environment = runner, runner.stats, runner.environment
@@ -61,7 +101,7 @@ class Swarm:
     def stop(self) -> None:
         """A listener of the file calls this, for example when the swarm's ratio of failures is too high."""
         if not self._is_over:
-            pipe.send({"type": "stop"})
+            pipe.send({"kind": "stop"})
 
     def follow(self, before_end: Callable[[], None] = lambda: None) -> Any:
         """Returns the greenlet that takes the command's messages, and at last lets `main` go on to its reports."""
@@ -112,10 +152,7 @@ class Swarm:
         self.set_state(report["isRunning"])
         self.user_count = report["users"]
         self.runner.final_user_classes_count = self._shares(report["peakUsers"])
-        for entry in report["entries"]:
-            self._fill(self.stats.get(entry["name"], entry["method"]), [entry], now)
-        self._fill(self.stats.total, report["entries"], now)
-        forget_old_seconds(self.stats)
+        fill(self.stats, report["entries"], self._updated_at, now)
         self._updated_at = now
         if "exitCode" in report:
             self.environment.process_exit_code = report["exitCode"]
@@ -146,33 +183,3 @@ class Swarm:
             entry.occurrences = error["count"]
             entry.first_seen = getattr(entry, "first_seen", None) or now
             entry.last_seen = now
-
-    def _fill(self, target: Any, entries: list[dict[str, Any]], now: float) -> None:
-        requests = sum(entry["requests"] for entry in entries)
-        failures = sum(entry["failures"] for entry in entries)
-        if requests != target.num_requests:
-            if target.use_response_times_cache:
-                target._cache_response_times(int(time.time()) - 1)
-            target.last_request_timestamp = now
-        self._spread(target.num_reqs_per_sec, requests - target.num_requests, now)
-        self._spread(target.num_fail_per_sec, failures - target.num_failures, now)
-        target.start_time = self.stats.total.start_time
-        target.num_requests = requests
-        target.num_failures = failures
-        target.total_response_time = sum(entry["totalMs"] for entry in entries)
-        target.total_content_length = sum(entry["bytes"] for entry in entries)
-        timed = [entry for entry in entries if entry["times"]]
-        target.min_response_time = min((entry["minMs"] for entry in timed), default=None)
-        target.max_response_time = max((entry["maxMs"] for entry in timed), default=0)
-        target.response_times.clear()
-        for time_ms, count in (bucket for entry in timed for bucket in entry["times"]):
-            target.response_times[time_ms] = target.response_times.get(time_ms, 0) + count
-        target.num_none_requests = requests - sum(target.response_times.values())
-
-    def _spread(self, per_second: dict[int, int], count: int, now: float) -> None:
-        """Divides what is new among the seconds since the last report."""
-        seconds = range(min(int(self._updated_at), int(now) - 1), int(now))
-        for index, second in enumerate(seconds):
-            share = (count + index) // len(seconds)
-            if share > 0:
-                per_second[second] = per_second.get(second, 0) + share

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import logging
 from contextlib import suppress
+from typing import Any
 
-from . import pipe, variables
-from .loading import LoadError, fire_init, hosts_of, import_locust, load, start_opentelemetry
+from . import variables
+from .loading import fire_init, hosts_of, import_locust, load, start_opentelemetry
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
 WANTED_OPEN_FILES = 1_048_576
@@ -20,32 +21,28 @@ def _raise_open_files_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard if hard > 0 else max(soft, WANTED_OPEN_FILES), hard))
 
 
-def main() -> None:
-    setup = pipe.receive()
+def main(setup: dict[str, Any]) -> None:
     _raise_open_files_limit()
     # If memory runs out, Linux should kill this process and not the agent.
     with suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
         file.write("1000")
-    try:
-        import_locust()
-        from .guard import Guard
-        from .master_link import MasterLink
-        from .results import Results
-        from .runner import AgentRunner, capture_log
-        from .worker_runner import AgentWorker
+    import_locust()
+    from .guard import Guard
+    from .master_link import MasterLink
+    from .results import Results
+    from .runner import AgentRunner, capture_log
+    from .worker_runner import AgentWorker
 
-        results = Results()
-        variables.watch(results.note_unset, only_missing=True)
-        Guard(setup["guard"], lambda host: results.refused.add(host)).install()
-        settings = setup["settings"]
-        link = MasterLink(settings["master"], setup["zone"], setup["kept"]) if settings.get("master") else None
-        loaded = load(settings, create_runner=link.create_runner) if link else load(settings)
-        capture_log(loaded.environment.parsed_options, results)
-        for name in setup["withheld"]:
-            logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
-        start_opentelemetry(loaded.environment.parsed_options)
-        runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
-        fire_init(loaded)
-        runner.run(hosts_of(loaded))
-    except LoadError as error:
-        pipe.send({"kind": "failed", **error.as_dict()})
+    results = Results()
+    variables.watch(results.note_unset, only_missing=True)
+    Guard(setup["guard"], lambda host: results.refused.add(host)).install()
+    settings = setup["settings"]
+    link = MasterLink(settings["master"], setup["zone"], setup["kept"]) if settings.get("master") else None
+    loaded = load(settings, create_runner=link.create_runner) if link else load(settings)
+    capture_log(loaded.environment.parsed_options, results)
+    for name in setup["withheld"]:
+        logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
+    start_opentelemetry(loaded.environment.parsed_options)
+    runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
+    fire_init(loaded)
+    runner.run(hosts_of(loaded))
