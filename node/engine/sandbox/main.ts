@@ -6,8 +6,10 @@ import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
 import type { Chunk, FromSandbox, Purpose, Tenant, TenantHost, ToEngine, ToJob, ToSandbox } from "./messages.ts";
 
 const USAGE_INTERVAL_MS = 1000;
-/** A script can fill about 100 MB between two checks. A longer interval lets it go further beyond its limit. */
+/** Near its limit, the memory is checked at this interval. A longer one lets a script go further beyond the limit. */
 const MEMORY_CHECK_INTERVAL_MS = 50;
+/** A thread fills at most this much between two such checks, so a sandbox that is far below its limit can skip some. */
+const MAX_GROWTH_PER_CHECK_BYTES = 100 * 2 ** 20;
 /** The process ends itself if this many checks in a row find that ending the threads has not freed enough memory. */
 const MAX_CHECKS_OVER_LIMIT = 40;
 
@@ -52,7 +54,7 @@ async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
       : new (await import("./job-tenant.ts")).JobTenant(purpose.moduleUrl, host);
   tenant = started;
   for (const message of waiting.splice(0)) started.receive(message);
-  watchMemory(started, memoryBytes);
+  watchMemory(started, memoryBytes, purpose.kind === "engine" ? purpose.settings.workers : 1);
   sendUsage();
   setInterval(sendUsage, USAGE_INTERVAL_MS);
   flushCompileCache();
@@ -66,12 +68,18 @@ function sendUsage(): void {
 }
 
 /** Watches the resident memory, because V8's limit on the heap does not cover the contents of ArrayBuffers. */
-function watchMemory(watched: Tenant, limitBytes: number): void {
+function watchMemory(watched: Tenant, limitBytes: number, threads: number): void {
   const why = `the script used more than the ${Math.round(limitBytes / 2 ** 20)} MiB of memory that it may have here`;
   let checksOverLimit = 0;
-  setInterval(() => {
-    checksOverLimit = process.memoryUsage.rss() > limitBytes ? checksOverLimit + 1 : 0;
+  const check = (): void => {
+    const freeBytes = limitBytes - process.memoryUsage.rss();
+    checksOverLimit = freeBytes < 0 ? checksOverLimit + 1 : 0;
     if (checksOverLimit > 0) watched.endThreads(why);
     if (checksOverLimit === MAX_CHECKS_OVER_LIMIT) process.send!({ kind: "ending", why } satisfies FromSandbox, die);
-  }, MEMORY_CHECK_INTERVAL_MS);
+    setTimeout(
+      check,
+      MEMORY_CHECK_INTERVAL_MS * Math.max(1, Math.floor(freeBytes / threads / MAX_GROWTH_PER_CHECK_BYTES)),
+    );
+  };
+  setTimeout(check, MEMORY_CHECK_INTERVAL_MS);
 }

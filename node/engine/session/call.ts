@@ -92,7 +92,6 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     protocols.counts.send();
     this.#isSent = true;
     this.#sentMs = nowMs;
-    this.#context.readDelays?.onSend(nowMs);
     const call = operation.driver.send(request, this, nowMs);
     // If the request settled synchronously, this object is idle again or already holds the call of the next one.
     if (this.#isSent && this.#call === null) this.#call = call;

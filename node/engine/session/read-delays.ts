@@ -1,20 +1,22 @@
 // Measures how long responses may have waited while the thread computed. A response is timed when the thread reads it,
 // and Node cannot tell when it arrived, so that wait is part of its duration.
 
+import { performance } from "node:perf_hooks";
 import { READ_DELAY } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
-/** The thread notes at this interval that it is responsive. A shorter one would cost CPU time and see little more. */
+/** A thread that does not sleep notes at this interval that it is responsive. A shorter one would see little more. */
 const TICK_MS = 5;
+/** Whether the thread has slept is looked up at most once in this time, which spares a busy thread most look-ups. */
+const LOOK_UP_MS = 1;
 /** Computing for less than this is not noticed. CPU time is used, so that a stall of the machine is not blamed on a script. */
 const MIN_BLOCKED_MS = 15;
-/** The ticks end when no request has been sent or read for this long, which is longer than the default timeout. */
-const IDLE_MS = 61_000;
 
 let timer: NodeJS.Timeout | null = null;
-let [usedAtMs, tickAtMs, tickCpuMs] = [0, 0, 0];
+let [tickAtMs, tickCpuMs] = [monotonicMs(), cpuMs()];
+let [lookedAtMs, idleMs] = [tickAtMs, performance.nodeTiming.idleTime];
 /** While the responses that piled up are being read, this is the time at which the thread stopped reading. */
 let blockedFromMs: number | null = null;
 
@@ -34,9 +36,31 @@ function tick(): void {
   }
   tickAtMs = nowMs;
   tickCpuMs = nowCpuMs;
-  if (timer === null || nowMs - usedAtMs < IDLE_MS) return;
-  clearInterval(timer);
+}
+
+function onTimer(): void {
   timer = null;
+  tick();
+}
+
+/**
+ * Call this before a script continues. A thread that has just slept was responsive until now, so only a busy one needs
+ * the timer. At a low rate, a timer that always ran would wake the thread more often than the requests do.
+ */
+export function noteWork(nowMs: number): void {
+  const elapsedMs = nowMs - lookedAtMs;
+  if (elapsedMs < LOOK_UP_MS) return;
+  const { idleTime } = performance.nodeTiming;
+  const sleptMs = idleTime - idleMs;
+  lookedAtMs = nowMs;
+  idleMs = idleTime;
+  // A short sleep may have come before a long computation, whose start was too early to be looked up.
+  const hasJustSlept = sleptMs > (elapsedMs < TICK_MS ? 0 : LOOK_UP_MS);
+  if (!hasJustSlept) timer ??= setTimeout(onTimer, Math.max(1, Math.ceil(tickAtMs + TICK_MS - nowMs))).unref();
+  else if (nowMs - tickAtMs >= TICK_MS) {
+    tickAtMs = nowMs;
+    tickCpuMs = cpuMs();
+  }
 }
 
 export class ReadDelays {
@@ -47,22 +71,14 @@ export class ReadDelays {
     this.#series = series;
   }
 
-  onSend(nowMs: number): void {
-    usedAtMs = nowMs;
-    if (timer !== null) return;
-    tickAtMs = nowMs;
-    tickCpuMs = cpuMs();
-    timer = setInterval(tick, TICK_MS).unref();
-  }
-
   /** Returns the most that the thread can have added to the duration of a request. */
   delayMs(startMs: number, endMs: number): number {
-    if (timer !== null && endMs - tickAtMs > MIN_BLOCKED_MS) tick();
+    noteWork(endMs);
+    if (endMs - tickAtMs > MIN_BLOCKED_MS) tick();
     return blockedFromMs === null ? 0 : Math.max(0, endMs - Math.max(startMs, blockedFromMs));
   }
 
   onRead({ startMs, endMs }: Exchange): void {
-    usedAtMs = endMs;
     const delayMs = this.delayMs(startMs, endMs);
     if (delayMs < MIN_BLOCKED_MS) return;
     this.#series.observe((this.#slot ??= this.#series.intern({ metric: READ_DELAY, tags: [] }, "trend")), delayMs);

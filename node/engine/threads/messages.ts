@@ -27,6 +27,8 @@ export interface WorkerSettings {
   readonly alarms: SharedArrayBuffer;
   /** The thread shows here that its event loop is responsive (watchdog.ts). */
   readonly pulse: SharedArrayBuffer;
+  /** The main thread counts each message here before it posts it, because reading this is cheaper than asking the port. */
+  readonly posted: Int32Array;
   /** The shared counters of the thread's open connections and in-flight requests (open-count.ts). */
   readonly connections: SharedArrayBuffer;
 }

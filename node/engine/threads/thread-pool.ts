@@ -21,6 +21,7 @@ const SCRIPT_HUNG = "the script ran for 5 s or more without waiting for anything
 interface Slot {
   readonly index: number;
   worker: Worker | null;
+  readonly posted: Int32Array;
   spawnedAtMs: number;
   respawn: NodeJS.Timeout | null;
   /** Resolves when the first thread in this slot becomes ready. */
@@ -35,7 +36,7 @@ interface Slot {
 
 export interface ThreadPoolOptions {
   readonly workers: number;
-  readonly settings: Omit<WorkerSettings, "pulse" | "connections" | "index">;
+  readonly settings: Omit<WorkerSettings, "pulse" | "posted" | "connections" | "index">;
   readonly spawn: SpawnWorker;
   onMessage(index: number, message: FromWorker): void;
   /** Reports that a thread has exited, which has ended all of its connections and iterations. */
@@ -77,7 +78,10 @@ export class ThreadPool {
 
   /** Sends a message to a thread. The message is discarded if the thread is being replaced. */
   post(index: number, message: ToWorker): void {
-    this.#slots[index]?.worker?.postMessage(message);
+    const slot = this.#slots[index];
+    if (!slot?.worker) return;
+    Atomics.add(slot.posted, 0, 1);
+    slot.worker.postMessage(message);
   }
 
   /** Returns the thread in a slot, or null while it is being replaced. */
@@ -112,6 +116,7 @@ export class ThreadPool {
     const slot: Slot = {
       index,
       worker: null,
+      posted: new Int32Array(new SharedArrayBuffer(4)),
       spawnedAtMs: 0,
       respawn: null,
       ready: Promise.withResolvers(),
@@ -128,7 +133,9 @@ export class ThreadPool {
   #populate(slot: Slot): void {
     const { settings, spawn, onMessage } = this.#options;
     const pulse = new SharedArrayBuffer(PULSE_BYTES);
-    const worker = spawn({ ...settings, index: slot.index, pulse, connections: slot.connections.memory });
+    const { index, posted, connections } = slot;
+    posted[0] = 0;
+    const worker = spawn({ ...settings, index, pulse, posted, connections: connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
     slot.failure = null;

@@ -50,7 +50,7 @@ const [warmups] = await Promise.all([
   runsScripts ? null : warmUpClient(),
 ]);
 const settings: WorkerSettings = settingsPort === undefined ? workerData : (await once(settingsPort, "message"))[0];
-const { clockBaseMs, clock: memory, guard, connections, index, alarms } = settings;
+const { clockBaseMs, clock: memory, guard, connections, index, alarms, posted } = settings;
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
@@ -73,6 +73,7 @@ let preloaded: ThreadResources | undefined;
 let timer: NodeJS.Timeout | null = null;
 let immediate: NodeJS.Immediate | null = null;
 let holdsFiles = false;
+let receivedMessages = 0;
 
 function loop(): void {
   const atMs = receiveAll();
@@ -96,7 +97,7 @@ function loop(): void {
   }
   // setImmediate lets sockets be read between two batches. A timer would add delay, and a microtask would starve I/O.
   if (more) return wake();
-  if (nextMs < Number.POSITIVE_INFINITY) timer = setTimeout(loop, sleepMs(nextMs - now()));
+  if (nextMs < Number.POSITIVE_INFINITY) timer = setTimeout(onTimer, sleepMs(nextMs - now()));
   if (preciseMs < Number.POSITIVE_INFINITY) alarm.set(clock.monotonicOf(preciseMs));
 }
 
@@ -107,10 +108,16 @@ function loop(): void {
 function receiveAll(): number {
   for (;;) {
     const atMs = now();
-    const received = receiveMessageOnPort(port);
+    const received = Atomics.load(posted, 0) === receivedMessages ? undefined : receiveMessageOnPort(port);
     if (received === undefined) return atMs;
     receive(received.message);
   }
+}
+
+/** Clearing a timer while it fires would make Node discard its list of timers, and build a new one for the next. */
+function onTimer(): void {
+  timer = null;
+  loop();
 }
 
 function wake(): void {
@@ -190,6 +197,7 @@ function start(sent: StartMessage): void {
 }
 
 function receive(message: ToWorker): void {
+  receivedMessages++;
   if (message.kind === "start") start(message);
   else if (message.kind === "preload") void preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());

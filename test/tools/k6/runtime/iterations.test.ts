@@ -46,6 +46,8 @@ test("an interruption between a response and the next request keeps that request
     console.log("between");
     http.get("${target.url}/second" + __ITER);
   }`);
+  // The next request waits for its stage only while another one is in flight.
+  script.context.protocols.counts.send();
   const { iteration, ended } = script.start();
   script.resources.log = () => queueMicrotask(() => iteration.interrupt());
   await ended;

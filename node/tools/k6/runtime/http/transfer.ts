@@ -170,8 +170,9 @@ export class Transfer implements Caller, Staged {
 
   /** A script that retries a request which fails at once would otherwise never let the thread do anything else. */
   #end(): void {
-    const { loop } = this.request.sender.vu;
-    if (!loop.hasPromises) resumeInStage(this);
+    const { loop, scope } = this.request.sender.vu;
+    const isAlone = !this.#isSending && scope?.context.protocols.counts.requests === 0;
+    if (!loop.hasPromises) resumeInStage(this, isAlone);
     else if (this.#isSending) loop.later(() => this.resume());
     else this.resume();
   }

@@ -4,6 +4,7 @@
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
 import { type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
+import { noteWork } from "../../../../engine/session/read-delays.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { MAX_DELAY_MS } from "./limits.ts";
@@ -126,6 +127,7 @@ export class EventLoop {
   markActive(): void {
     // oxlint-disable-next-line typescript/no-this-alias
     latest = this;
+    noteWork(monotonicMs());
   }
 
   /** Keeps the run open until `release`, for an operation that settles a promise of the script. */

@@ -15,7 +15,9 @@ let resuming: Staged[] = [];
 /** This is null except while the scripts of a stage run. */
 let starting: Staged[] | null = null;
 
-export function resumeInStage(work: Staged): void {
+/** `isAlone` says that no other response can be waiting. A stage of one VU would only cost a turn of the event loop. */
+export function resumeInStage(work: Staged, isAlone = false): void {
+  if (isAlone && resuming.length === 0 && !work.isStale) return work.resume();
   if (resuming.push(work) > 1) return;
   // Node runs the promise continuations that the first callback causes before it runs the second.
   setImmediate(resumeAll);
