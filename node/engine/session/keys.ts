@@ -3,7 +3,7 @@
 import type { SeriesKey, Tag } from "../../metrics/series/series.ts";
 
 export function reservedTags(tags: Readonly<Record<string, string>>): Tag[] {
-  return Object.entries(tags).map(([name, value]) => ({ name, value, isReserved: true }));
+  return Object.keys(tags).map((name) => ({ name, value: tags[name]!, isReserved: true }));
 }
 
 /** No name may appear twice in `tags`. */

@@ -39,9 +39,8 @@ export class Target {
   isCached = false;
   tags: TagSet | null = null;
   operation: ScriptOperation | null = null;
-  /** A URL gets a step of its own with its second request, because many URLs are requested only once. */
+  /** Only a URL in the cache gets a step of its own. */
   step: Step | null = null;
-  isUsed = false;
   #site: URL | null = null;
 
   constructor(text: string) {
@@ -102,7 +101,7 @@ export class HttpClient {
     // Scripts repeat their order, and V8 compares a string that was just joined faster than it finds it in a Map.
     const expected = previous?.next ?? null;
     if (expected !== null && expected.text === url) return expected;
-    const target = this.#targets.get(url) ?? this.#add(url);
+    const target = wasSeenLately(url) ? (this.#targets.get(url) ?? this.#add(url)) : new Target(url);
     if (previous?.isCached === true) previous.next = target.isCached ? target : null;
     return target;
   }
@@ -138,8 +137,7 @@ export class HttpClient {
 
   prepare(hop: Hop, headers: readonly string[], timeoutMs: number, keepBody: boolean): PreparedRequest {
     const { method, target, body } = hop;
-    const step = target.step ?? (target.isUsed ? (target.step = new Step()) : this.#firstUse);
-    target.isUsed = true;
+    const step = target.step ?? (target.isCached ? (target.step = new Step()) : this.#firstUse);
     if (!areEqual(step.headers, headers)) {
       step.headers = headers;
       step.sent = sendable(headers, this.#onLeftOut);
@@ -167,6 +165,22 @@ export class HttpClient {
     if (body === null) step.request = request;
     return request;
   }
+}
+
+/** These are parts of the hashes of recent URLs. With fewer, more URLs that do repeat would displace each other. */
+const recentHashes = new Uint16Array(2 ** 15);
+
+/**
+ * Returns true if the URL is probably a repeated one. The others bypass the cache, because V8 copies each string that
+ * is looked up in a Map into its old generation, which costs more than parsing the URL. The hash is FNV-1a.
+ */
+function wasSeenLately(url: string): boolean {
+  let hash = 0x811c9dc5 | 0;
+  for (let i = 0; i < url.length; i++) hash = Math.imul(hash ^ url.charCodeAt(i), 0x01000193);
+  const place = hash >>> 17;
+  const before = recentHashes[place];
+  recentHashes[place] = hash;
+  return before === (hash & 0xffff);
 }
 
 /** Other scripts are spared the larger handshakes. */

@@ -48,6 +48,23 @@ function blockedMsOf({ blockedMs, connectingMs, tlsMs }: Setup): number {
   return blockedMs + connectingMs + tlsMs;
 }
 
+/** Says which phases and which outcome tags the thresholds select. */
+interface Selection {
+  readonly phases: readonly { readonly phase: (typeof PHASES)[number]; readonly metric: string }[];
+  readonly outcomeTags: readonly string[];
+}
+
+/** All operations of a scenario share this, because a script with an id in its URLs makes one for each request. */
+const selections = new WeakMap<TagTable, Selection>();
+
+function selectionOf(table: TagTable): Selection {
+  const phases = PHASES.filter((phase) => table.needsAllTags(`http_req_${phase}`));
+  return {
+    phases: phases.map((phase) => ({ phase, metric: `${INTERNAL_PREFIX}http_req_${phase}` })),
+    outcomeTags: Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag)),
+  };
+}
+
 export class ScriptOperation extends Operation {
   override readonly ifUnread: "resend" | "fail";
   readonly method: string;
@@ -59,7 +76,7 @@ export class ScriptOperation extends Operation {
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
   /** The arena keeps phases by scenario, so those that a threshold selects by tags are recorded with these tags too. */
-  readonly #selectedPhases: readonly { readonly phase: (typeof PHASES)[number]; readonly metric: string }[];
+  readonly #selectedPhases: Selection["phases"];
   /** These are pairs of a status and its slot. */
   readonly #slots: number[] = [];
   /** With outcome tags or selected phases, each status has a set of tags. */
@@ -82,11 +99,9 @@ export class ScriptOperation extends Operation {
     this.method = method;
     this.expected = expected;
     this.#table = table;
-    this.#selectedPhases = PHASES.filter((phase) => table.needsAllTags(`http_req_${phase}`)).map((phase) => ({
-      phase,
-      metric: `${INTERNAL_PREFIX}http_req_${phase}`,
-    }));
-    this.#outcomeTags = Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag));
+    const selected = selections.getOrInsertComputed(table, selectionOf);
+    this.#selectedPhases = selected.phases;
+    this.#outcomeTags = selected.outcomeTags;
   }
 
   override durationOf(exchange: Exchange): number {

@@ -63,7 +63,9 @@ export class TagTable {
 
   tagOf(name: string, value: string): Tag {
     const isReserved = this.isReserved(name, value);
-    return { name, value: isReserved || !value.includes("://") ? value : maskUrl(value), isReserved };
+    // Credentials stand after a `=` or before a `@`, and most URLs are spared the slower search for them.
+    const needsMask = !isReserved && value.includes("://") && (value.includes("=") || value.includes("@"));
+    return { name, value: needsMask ? maskUrl(value) : value, isReserved };
   }
 
   setOf(unsorted: readonly Tag[]): TagSet {
