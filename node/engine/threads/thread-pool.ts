@@ -81,7 +81,7 @@ export class ThreadPool {
     const slot = this.#slots[index];
     if (!slot?.worker) return;
     Atomics.add(slot.posted, 0, 1);
-    slot.worker.postMessage(message);
+    slot.worker.postMessage(message, []);
   }
 
   /** Returns the thread in a slot, or null while it is being replaced. */
