@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
@@ -15,8 +16,9 @@ import { group, http, jmx, script, timer } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
-// The optimising compiler would cost more than it saves in these short runs.
-process.env.JVM_ARGS = "-XX:TieredStopAtLevel=1";
+// The optimising compiler would cost more than it saves in these short runs. Each JVM also counts on more cores than it
+// can get, as if other processes had taken them, so its own CPU time never shows that it is saturated.
+process.env.JVM_ARGS = `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:ActiveProcessorCount=${8 * availableParallelism()}`;
 
 /** Each column writes a test whose iterations `get`, stay `idle`, keep the CPU `busy` or `throw`, and returns its command. */
 const COLUMNS = {
@@ -74,10 +76,13 @@ ${does === "busy" ? computing : ""}`;
   JMeter({ write, target, does, seconds }) {
     const body = {
       get: http(target, "/", { timeoutMs: 3000 }),
+      busy: http(target, "/", { timeoutMs: 3000 }) + script("java.math.BigInteger.valueOf(7).pow(500000);"),
       idle: script("SampleResult.setIgnore();"),
       throw: script("throw new Exception();"),
     }[does];
-    const plan = jmx(group({ threads: 9, seconds }, body, timer(100)));
+    const load =
+      does === "busy" ? { threads: 4 * availableParallelism(), seconds: 1.5 * seconds } : { threads: 9, seconds };
+    const plan = jmx(group(load, body, timer(100)));
     return ["jmeter", "-n", "-t", write("plan.jmx", plan), "--jmeter", JMETER.home];
   },
 };
@@ -118,8 +123,7 @@ const ROWS = {
     test: { does: "busy", seconds: 6 },
     all: [111, OVERLOADED],
     Locust: [0, OVERLOADED],
-    // A JVM counts as saturated only when it gets all of its cores, which a busy machine does not give it.
-    JMeter: null,
+    JMeter: [0, OVERLOADED],
   },
 };
 const LOST = [111, /^INCOMPLETE: .*1 agent lost/];

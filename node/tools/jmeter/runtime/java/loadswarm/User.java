@@ -33,6 +33,7 @@ final class User {
   boolean hasTakenLastLoop;
   private final JMeterThread jmeter;
   private final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
+  private final CoreWaits waits = new CoreWaits();
   private volatile boolean isDismissed;
   private boolean isSampling;
   private boolean hasStarted;
@@ -206,6 +207,7 @@ final class User {
 
     @Override
     public void sampleEnded(Sampler sampler) {
+      if (Thread.currentThread() == thread) waits.read(group.users.size());
       synchronized (User.this) {
         isSampling = false;
       }

@@ -19,6 +19,8 @@ final class Worker {
   private static final int BATCH_MS = 250;
   /** Threads are interrupted this long before the agent would kill the process, and awaited for half of that. */
   private static final int CLOSING_MS = 1500;
+  /** The process is saturated if its threads wait for a core for this part of their time, which the load lacks. */
+  private static final double MAX_WAITING = 0.2;
   private static volatile boolean isReportDue;
 
   final Results results;
@@ -247,7 +249,9 @@ final class Worker {
     double nowMs = Link.nowMs();
     double usedMs = cpuMs();
     double elapsedMs = nowMs - batchAtMs;
-    double busyMs = Math.min(elapsedMs, (usedMs - cpuMs) / Runtime.getRuntime().availableProcessors());
+    double waitingMs = Math.max(elapsedMs - BATCH_MS, elapsedMs * CoreWaits.fraction() / MAX_WAITING);
+    double runningMs = (usedMs - cpuMs) / Runtime.getRuntime().availableProcessors();
+    double busyMs = Math.min(elapsedMs, Math.max(runningMs, waitingMs));
     batchAtMs = nowMs;
     cpuMs = usedMs;
     List<String> refused = List.copyOf(Guard.REFUSED);
