@@ -85,10 +85,6 @@ export class ChildLoad {
     return this.#assignment.startAtMs;
   }
 
-  get hasRanges(): boolean {
-    return this.#ranges !== null;
-  }
-
   assign(assignment: Assignment): void {
     const endAtMs = Math.min(assignment.endAtMs, this.#isEnding ? this.#assignment.endAtMs : assignment.endAtMs);
     this.#assignment = { ...assignment, startAtMs: this.startAtMs, endAtMs };
@@ -119,7 +115,7 @@ export class ChildLoad {
     part.worker = null;
     part.isReplaced = true;
     part.arena.abandon();
-    this.#ranges?.forget();
+    this.#ranges?.resend();
     if (crash === null) return;
     const { series } = part.arena;
     const tags = reservedTags({ name: `${this.#test.subject}'s process`, status: "0", kind: PROCESS_CRASH });
@@ -177,6 +173,7 @@ export class ChildLoad {
       this.#count(part, this.#endAtMs());
       part.arena.abandon();
     }
+    this.#ranges?.forget();
     listener.onSnapshot(this.#snapshot(true));
     listener.onFinished?.(this.measure());
   }

@@ -32,7 +32,12 @@ export class ChildRanges {
     this.#released = this.#released.concat(report.released);
   }
 
-  /** A process that has crashed takes its ranges along. */
+  /** The replacement of a process needs the orders that are still open. */
+  resend(): void {
+    this.#sent = null;
+  }
+
+  /** The ranges of a process that has crashed are lost if none replaces it. */
   forget(): void {
     this.#latest &&= { ...this.#latest, held: [], isIdle: false };
   }

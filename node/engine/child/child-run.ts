@@ -203,9 +203,7 @@ export class ChildRun implements RunControl {
     const [name, cause] = [`${this.#test.subject}'s process`, this.#clean(this.#test.shown(worker.process.cause))];
     this.#load?.detach(index, hasCrashed && !this.isEnding ? cause : null);
     const restart = (): void => void (this.#workers[index] = this.#start(index));
-    // A new process could not know which loops and rows are left.
-    const hadWork = this.#load?.hasRanges === true;
-    const isReplaced = !this.isEnding && !hadWork && this.#restarts[index]!.schedule(restart);
+    const isReplaced = !this.isEnding && this.#restarts[index]!.schedule(restart);
     if (hasCrashed) {
       const next = isReplaced ? " It is started again, and its users count as lost meanwhile." : "";
       const text = `${name} has ended: ${why}.${next}`;
@@ -215,7 +213,7 @@ export class ChildRun implements RunControl {
     if (this.isEnding) return this.#finishIfIdle();
     if (isReplaced) return;
     void this.close();
-    this.#options.onAbort?.(this.#run, `${name} ${hadWork ? "ended" : "kept ending"} (${cause})`, true);
+    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, true);
   }
 
   /** Of several deadlines, the earliest holds. */

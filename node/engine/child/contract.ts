@@ -5,7 +5,8 @@
 // process's monotonic clock, so that a message that waits in the pipe means the same when it is read.
 //
 // If the plan has pools (plan/schedule/pools.ts), the test must have one process. That gets "ranges" (`RangeOrders`, and
-// the stripe whose VUs it is `dealt`), applies them as plan/schedule/run-ranges.ts does, and reports in each batch.
+// the stripe whose VUs it is `dealt`), applies them as plan/schedule/run-ranges.ts does, and reports in each batch. It
+// keeps them where its replacement finds them after a crash.
 //
 // If the plan has a setup or a teardown, a process may get "phase" (`phase`, and setup's `data`) and "cancel", and
 // answers with "phaseEnded". Before the load it gets "setupData" (`data`). With a teardown it stays until "exit".

@@ -27,8 +27,8 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   if (jmeter === undefined) throw new Error("it has no JMeter");
   const { file, args, layout, results, acceptsLocal, ...settings } = settingsOf(plan);
   const own = jmeter.isLocal ? rootOfOriginals(plan) : null;
-  const { root, remove } =
-    own === null ? copyOf(inputs.files, settings.cwd, "loadswarm-jmeter-") : { root: own, remove() {} };
+  const temporary = copyOf(own === null ? inputs.files : {}, settings.cwd, "loadswarm-jmeter-");
+  const root = own ?? temporary.root;
   const cwd = join(root, settings.cwd);
   const jars = settings.jars.map((jar) => join(root, jar));
   const fresh = {
@@ -49,6 +49,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
       file: join(root, file),
       args: [...searchPathOf(cwd, jars), ...args],
       root: own === null ? root : null,
+      rangesFile: join(temporary.root, ".loadswarm-ranges"),
       guard: networksOf(options.guard),
       seed: Math.round(inputs.publishedAtMs ?? 0),
       layout,
@@ -59,7 +60,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     recorderOf: (arena, phase) => new BatchRecorder(arena, plan, phase ?? starts, shown),
     onMessage() {},
     shown,
-    remove,
+    remove: temporary.remove,
   };
 }
 

@@ -1,6 +1,7 @@
 // Decides when each thread group starts. In a serial plan that may be only once the whole swarm has ended the one before.
 
 import type { Summary } from "../../../core/summary-type.ts";
+import { PROCESS_CRASH } from "../../../metrics/series/series.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { startsOf, timedScenario } from "../plan/scenarios.ts";
 import { settingsOf, type ThreadGroup } from "../plan/types.ts";
@@ -9,8 +10,8 @@ import { settingsOf, type ThreadGroup } from "../plan/types.ts";
 const POLL_MS = 500;
 const POLL_MS_PER_AGENT = 100;
 /**
- * A lost agent may never report that its threads have stopped. A group without a fixed end then counts as over once no
- * request has ended for this long. With less, a long pause would start the next group too early.
+ * A lost agent or JVM may never report that its threads have stopped. A group without a fixed end then counts as over
+ * once no request has ended for this long. With less, a long pause would start the next group too early.
  */
 const QUIET_MS = 30_000;
 
@@ -71,7 +72,8 @@ export class GroupStarts {
     if (endMs !== undefined && elapsedMs >= startMs + endMs) return true;
     if (loops === undefined && endMs !== undefined) return false;
     const quietMs = this.#polledAtMs - Math.max(this.#progressAtMs, startMs + curve.at(-1)![0]);
-    return (this.#swarm?.agents.lost ?? 0) > 0 && quietMs > QUIET_MS;
+    const hasCrashed = this.#swarm?.failures?.some(({ kind }) => kind === PROCESS_CRASH) === true;
+    return (hasCrashed || (this.#swarm?.agents.lost ?? 0) > 0) && quietMs > QUIET_MS;
   }
 
   async #poll(elapsedMs: number): Promise<void> {

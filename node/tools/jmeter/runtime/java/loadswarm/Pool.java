@@ -2,6 +2,7 @@
 
 package loadswarm;
 
+import java.nio.LongBuffer;
 import java.util.*;
 
 final class Pool {
@@ -11,9 +12,9 @@ final class Pool {
   static final long SEQUENCE_LENGTH = 1L << 40;
 
   final int threads;
-  private final long total;
-  private final long[] next;
-  private final long[] to;
+  final long total;
+  private LongBuffer next;
+  private LongBuffer to;
   /** The threads that have rounds left, beginning with the one whose next number is lowest. */
   private final TreeSet<Integer> open;
   private long limit = Long.MAX_VALUE;
@@ -22,9 +23,14 @@ final class Pool {
   Pool(int threads, long total) {
     this.threads = threads;
     this.total = total;
-    next = new long[threads];
-    to = new long[threads];
-    open = new TreeSet<>(Comparator.<Integer>comparingLong(thread -> next[thread]).thenComparingInt(thread -> thread));
+    open = new TreeSet<>(Comparator.<Integer>comparingLong(thread -> next.get(thread)).thenComparingInt(one -> one));
+  }
+
+  /** The memory has two numbers for each thread, which are zero unless an earlier process has left ranges there. */
+  synchronized void keepIn(LongBuffer memory) {
+    next = memory.slice(0, threads);
+    to = memory.slice(threads, threads);
+    for (int thread = 0; thread < threads; thread++) if (has(thread)) open.add(thread);
   }
 
   synchronized void deal(int thread) {
@@ -34,8 +40,10 @@ final class Pool {
   /** Returns false, and changes nothing, if the thread still has rounds here. */
   synchronized boolean add(int thread, long from, long end) {
     if (has(thread)) return false;
-    next[thread] = from;
-    to[thread] = end;
+    // A crash between these writes must not bring used rounds back.
+    to.put(thread, 0);
+    next.put(thread, from);
+    to.put(thread, end);
     open.add(thread);
     isLimited = false;
     return true;
@@ -45,16 +53,16 @@ final class Pool {
   synchronized long[] release(int thread) {
     long[] rounds = roundsOf(thread);
     open.remove(thread);
-    to[thread] = next[thread];
+    to.put(thread, next.get(thread));
     return rounds;
   }
 
   synchronized long[] roundsOf(int thread) {
-    return new long[] {next[thread], to[thread]};
+    return new long[] {next.get(thread), to.get(thread)};
   }
 
   synchronized boolean has(int thread) {
-    return next[thread] < to[thread];
+    return next.get(thread) < to.get(thread);
   }
 
   synchronized List<Integer> held() {
@@ -81,20 +89,21 @@ final class Pool {
   /** Returns the next number of one thread, NONE_LEFT or LIMITED. */
   synchronized long take(int thread) {
     if (!has(thread)) return NONE_LEFT;
-    if (next[thread] >= limit) {
+    if (next.get(thread) >= limit) {
       if (!isLimited) Worker.reportSoon();
       isLimited = true;
       return LIMITED;
     }
     open.remove(thread);
-    long round = next[thread]++;
+    long round = next.get(thread);
+    next.put(thread, round + 1);
     if (has(thread)) open.add(thread);
     return thread + threads * round;
   }
 
   /** Returns the number that `takeLowest` would, or a negative value. */
   synchronized long lowest() {
-    return open.isEmpty() ? NONE_LEFT : open.first() + threads * next[open.first()];
+    return open.isEmpty() ? NONE_LEFT : open.first() + threads * next.get(open.first());
   }
 
   /** In a single process the numbers then count up, as they do in JMeter. */

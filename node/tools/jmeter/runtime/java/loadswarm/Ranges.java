@@ -1,24 +1,45 @@
 // Applies the core's orders to the pools of a run, and reports what they hold, as plan/schedule/run-ranges.ts does.
+//
+// The ranges lie in a mapped file, which outlives a crash of the JVM. Its replacement continues with the next numbers.
 
 package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.*;
+import java.nio.LongBuffer;
+import java.nio.channels.FileChannel.MapMode;
 import java.util.*;
 
 final class Ranges {
+  /** The head of the file has these two numbers, and then the limit of each pool. */
+  private static final int APPLIED = 0;
+  private static final int IS_DEALT = 1;
+  private static final int LIMITS = 2;
+
+  private final LongBuffer head;
   /** These are in the order of `poolsOf`. */
   private final List<Pool> pools = new ArrayList<>();
   private final List<Group> owners = new ArrayList<>();
   private final List<Object> released = new ArrayList<>();
-  private long applied;
   boolean isDealt;
   boolean handsOver;
 
-  Ranges(List<Group> groups) {
+  Ranges(List<Group> groups, String path) throws IOException {
     for (Group group : groups) {
       pools.addAll(group.pools);
       owners.addAll(Collections.nCopies(group.pools.size(), group));
     }
+    try (RandomAccessFile file = new RandomAccessFile(path, "rw")) {
+      head = append(file, LIMITS + pools.size());
+      for (Pool pool : pools) pool.keepIn(append(file, 2 * pool.threads));
+    }
+    if (head.get(APPLIED) > 0) for (int i = 0; i < pools.size(); i++) pools.get(i).setLimit(head.get(LIMITS + i));
+  }
+
+  private static LongBuffer append(RandomAccessFile file, int count) throws IOException {
+    long start = file.getFilePointer();
+    file.seek(start + (long) Long.BYTES * count);
+    return file.getChannel().map(MapMode.READ_WRITE, start, (long) Long.BYTES * count).asLongBuffer();
   }
 
   /** Returns true if the stripe owns the thread (plan/schedule/stripe.ts). */
@@ -31,14 +52,17 @@ final class Ranges {
     handsOver = message.path("handsOver").asBoolean();
     if (!isDealt) deal(message.get("dealt"));
     for (JsonNode order : message.path("orders")) {
-      if (order.get("sequence").asLong() <= applied) continue;
-      applied = order.get("sequence").asLong();
+      if (order.get("sequence").asLong() <= head.get(APPLIED)) continue;
       for (JsonNode range : order.get("release"))
         if (!isNeededForLoop(range)) release(range.get("pool").asInt(), range.get("vu").asInt());
       boolean isAwaited = order.get("release").size() + order.get("add").size() > 0;
       // JSON has null in place of Infinity.
-      for (int i = 0; i < pools.size(); i++)
-        isAwaited |= pools.get(i).setLimit(order.get("limits").get(i).asLong(Long.MAX_VALUE));
+      for (int i = 0; i < pools.size(); i++) {
+        head.put(LIMITS + i, order.get("limits").get(i).asLong(Long.MAX_VALUE));
+        isAwaited |= pools.get(i).setLimit(head.get(LIMITS + i));
+      }
+      // A replacement may repeat the steps above, but must not add a range again.
+      head.put(APPLIED, order.get("sequence").asLong());
       for (JsonNode range : order.get("add")) {
         int pool = range.get("pool").asInt();
         int thread = range.get("vu").asInt();
@@ -61,8 +85,8 @@ final class Ranges {
     List<Object> given = List.copyOf(released);
     released.clear();
     List<Boolean> isLimited = pools.stream().map(Pool::isLimited).toList();
-    return Link.object(
-        "applied", applied, "held", held, "released", given, "isLimited", isLimited, "isIdle", isIdle && !isLast);
+    return Link.object("applied", head.get(APPLIED), "held", held, "released", given, "isLimited", isLimited,
+        "isIdle", isIdle && !isLast);
   }
 
   /**
@@ -79,7 +103,8 @@ final class Ranges {
   private void deal(JsonNode stripe) {
     for (Pool pool : pools)
       for (int thread = 0; thread < pool.threads; thread++)
-        if (owns(stripe, thread)) pool.deal(thread);
+        if (head.get(IS_DEALT) == 0 && owns(stripe, thread)) pool.deal(thread);
+    head.put(IS_DEALT, 1);
     isDealt = true;
     Worker.reportSoon();
   }

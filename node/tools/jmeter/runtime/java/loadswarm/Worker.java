@@ -50,13 +50,13 @@ final class Worker {
   private double batchAtMs = Link.nowMs();
   private double cpuMs;
 
-  Worker(Script script, JsonNode setup) {
+  Worker(Script script, JsonNode setup) throws IOException {
     this.script = script;
     if (!Link.isSame(script.layout(), setup.get("layout")))
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
           + Link.JSON.valueToTree(script.layout()));
     results = new Results(setup.get("results").asBoolean());
-    ranges = new Ranges(script.load);
+    ranges = new Ranges(script.load, setup.get("rangesFile").asText());
     seed = setup.get("seed").asLong();
     for (List<Group> groups : List.of(script.setup, script.leading, script.load, script.teardown))
       for (Group group : groups) group.worker = this;
