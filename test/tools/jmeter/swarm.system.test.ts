@@ -33,6 +33,8 @@ async function startTarget(host = "127.0.0.1") {
     requests.push({ name, values, atMs: performance.now() });
     response.end("ok");
   });
+  const connections = [];
+  server.on("connection", (socket) => connections.push(socket));
   // JMeter does not repeat a request whose idle connection the server has just closed.
   server.keepAliveTimeout = 600_000;
   await new Promise((listening) => server.listen(0, host, listening));
@@ -41,6 +43,7 @@ async function startTarget(host = "127.0.0.1") {
   return {
     url,
     requests,
+    connections,
     of,
     get: (path) => http(url, path),
     column: (name, i) => of(name).map(({ values }) => values[i]),
@@ -173,7 +176,7 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     assert.match(summary.failures.find(({ name }) => name === "get").reason, /wrong size: It was \d+ bytes/);
   });
 
-  it("divides the plug-ins' groups and a precise timer, keeps to the allow-list, and fails if a thread dies", async () => {
+  it("divides all kinds of group, keeps to the allow-list, and fails if a thread dies", async () => {
     using target = await startTarget();
     using other = await startTarget("127.0.0.2");
     const { get, column, of } = target;
@@ -183,7 +186,24 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     const steps = { "Start users count": 2, "Start users period": 2, flighttime: 4 };
     const levels = { TargetLevel: 4, RampUp: 4, Steps: 2, Hold: 2, Unit: "S" };
     const precise = { throughput: 20, throughputPeriod: 1, duration: 3, batchSize: 1 };
+    const schedule = "rate(10/sec) random_arrivals(3 sec) pause(3 sec)";
+    const address = `new InetSocketAddress("127.0.0.2", ${new URL(other.url).port})`;
+    const strays = [
+      `java.nio.channels.SocketChannel.open(${address})`,
+      `java.nio.channels.AsynchronousSocketChannel.open().connect(${address}).get()`,
+      `java.nio.channels.DatagramChannel.open().send(java.nio.ByteBuffer.allocate(1), ${address})`,
+      `java.net.http.HttpClient.newBuilder().proxy(java.net.http.HttpClient.Builder.NO_PROXY).build().send(
+        java.net.http.HttpRequest.newBuilder(URI.create("${other.url}")).build(),
+        java.net.http.HttpResponse.BodyHandlers.discarding())`,
+    ];
+    const groovy = (text) => element("JSR223Sampler", "code", { scriptLanguage: "groovy", script: text });
     const plan = jmx(
+      element(
+        "OpenModelThreadGroup",
+        "open",
+        { "OpenModelThreadGroup.schedule": schedule },
+        rows("own", "shareMode.group") + get("/open/${__threadNum}/${own}"),
+      ),
       threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
       threads(
         "stepping",
@@ -201,12 +221,9 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         "stray",
         { count: 1, loops: 1 },
         http(other.url, "/stray").replace("127.0.0.2", "127.0.0.${__intSum(1,1)}"),
+        ...strays.map(groovy),
       ),
-      threads(
-        "doomed",
-        { count: 1, loops: 1 },
-        element("JSR223Sampler", "code", { scriptLanguage: "groovy", script: 'throw new Error("broken")' }),
-      ),
+      threads("doomed", { count: 1, loops: 1 }, groovy('throw new Error("broken")')),
     );
     const { code, summary, stderr } = await publish("together", plan, 200);
 
@@ -216,7 +233,8 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
       stderr,
     );
     assert.deepEqual([other.requests.length, summary.errors.find(({ kind }) => kind === "blocked")?.count], [0, 1]);
-    assert.equal(summary.requests.failed, 1);
+    assert.deepEqual([other.connections.length, summary.requests.failed], [0, 1 + strays.length]);
+    assert.deepEqual([sorted(column("open", 0)), sorted(column("open", 1))], [range(30, 1), range(30)]);
     const missing = range(200).filter((row) => !column("rows", 0).includes(String(row)));
     assert.deepEqual(
       [missing, of("rows").length],

@@ -27,6 +27,7 @@ const GROUP = struct("A thread group.", {
   name: text("Its name."),
   threads: integer("Its threads in the whole swarm.", 1, MAX_THREADS),
   loops: optional(integer("The loops of each thread.", 1, 2 ** 31)),
+  arrivals: optional(integer("The threads that an Open Model group starts.", 1, 2 ** 31)),
   curve: list("Its threads over time.", list("A time in ms and a count.", time("A number."), 2, 2), 1, LIMITS.stages),
   endMs: optional(time("When its last thread stops.")),
   endsEarly: flag("Whether its threads may stop earlier."),

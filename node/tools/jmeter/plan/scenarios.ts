@@ -21,7 +21,7 @@ export function scenariosOf(layout: Layout): Scenario[] {
   const starts = startsOf(layout);
   const names = new Set<string>();
   return layout.groups.map((group, i) => {
-    const { threads, loops, endMs, endsEarly } = group;
+    const { threads, loops, arrivals, endMs, endsEarly } = group;
     const startMs = starts[i] ?? null;
     let name = group.name || "Thread Group";
     while (names.has(name)) name += ` ${i + 1}`;
@@ -31,7 +31,8 @@ export function scenariosOf(layout: Layout): Scenario[] {
     const common = { name, startTimeMs: 0, gracefulStopMs: GRACEFUL_STOP_MS, flow: [], sequences };
     if (loops !== undefined) {
       const maxDurationMs = startMs === null || endMs === undefined ? FOREVER_MS : startMs + endMs;
-      return { ...common, executor: { kind: "per-vu-iterations", vus: threads, iterations: loops, maxDurationMs } };
+      const kind = arrivals === undefined ? "per-vu-iterations" : "shared-iterations";
+      return { ...common, executor: { kind, vus: threads, iterations: arrivals ?? loops, maxDurationMs } };
     }
     if (startMs === null)
       return { ...common, executor: { kind: "constant-vus", vus: threads, durationMs: FOREVER_MS } };

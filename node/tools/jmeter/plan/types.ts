@@ -40,6 +40,8 @@ export interface ThreadGroup {
   readonly threads: number;
   /** This is absent if the threads loop until their time is over. */
   readonly loops?: number;
+  /** An Open Model group starts this many threads of one loop each. Its `threads` then only take turns in them. */
+  readonly arrivals?: number;
   /** The number of threads changes linearly between these points. */
   readonly curve: readonly (readonly [atMs: number, threads: number])[];
   readonly endMs?: number;

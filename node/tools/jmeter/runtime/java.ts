@@ -16,7 +16,10 @@ const OPENED = [
   ...["sun.awt", "sun.swing", "javax.swing.text.html", "java.awt", "java.awt.font"].map((one) => `java.desktop/${one}`),
 ];
 
-/** A read-only home leaves the temporary folder. The classes appear by a rename, since agents may compile at once. */
+/**
+ * A read-only home leaves the temporary folder. The classes appear by a rename, since agents may compile at once. The
+ * allow-list needs a security manager, which Java 18 to 23 permit only with a flag that later versions refuse.
+ */
 const START = `java=$1 classes=$2 path=$3 sources=$4; shift 4
 if [ ! -d "$classes" ]; then
   "$java" --list-modules | grep -q '^jdk.compiler' ||
@@ -28,7 +31,9 @@ if [ ! -d "$classes" ]; then
     { rm -r "$new"; echo "the adapter does not compile here, and needs JMeter 5.6 and Java 17 or later" >&2; exit 1; }
   [ -d "$classes" ] && rm -r "$new" || mv "$new" "$classes"
 fi
-exec "$java" -cp "$classes:$path" "$@"`;
+allow=-Djava.security.manager=allow
+"$java" $allow --version >/dev/null 2>&1 || allow=
+exec "$java" $allow -cp "$classes:$path" "$@"`;
 
 export interface JavaOptions {
   readonly home: string;

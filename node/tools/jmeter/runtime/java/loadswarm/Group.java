@@ -15,6 +15,8 @@ final class Group {
   private static final int MAX_TURN_MS = 50;
   /** The share of a throughput timer follows the ramp at this interval. It costs a pass over all threads. */
   private static final int COUNT_EVERY_MS = 100;
+  /** An arrival that is later than this is dropped. With more, an agent that takes over would send a longer burst. */
+  private static final int MAX_LATE_MS = 2000;
 
   final AbstractThreadGroup element;
   final ListedHashTree tree;
@@ -55,7 +57,16 @@ final class Group {
   void becomeScenario(int index) {
     scenario = index;
     endsEarly = element.getOnErrorStopThread() || schedule.endMs == Schedule.NEVER;
-    if (schedule.loops > 0) loops = addPool((long) schedule.threads * schedule.loops);
+    if (isOpen()) loops = addPool(schedule.arrivalsMs.length);
+    else if (schedule.loops > 0) loops = addPool((long) schedule.threads * schedule.loops);
+  }
+
+  boolean isOpen() {
+    return schedule.arrivalsMs != null;
+  }
+
+  boolean isRunning(int thread) {
+    return isOpen() ? users.values().stream().anyMatch(user -> user.number == thread) : users.containsKey(thread);
   }
 
   Pool addPool(long total) {
@@ -69,6 +80,7 @@ final class Group {
     var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly",
         endsEarly, "sequences", count);
     if (of.loops > 0) group.put("loops", of.loops);
+    if (of.arrivalsMs != null) group.put("arrivals", of.arrivalsMs.length);
     if (of.endMs != Schedule.NEVER) group.put("endMs", of.endMs);
     return group;
   }
@@ -83,7 +95,7 @@ final class Group {
 
   /** JMeter evaluates the numbers of a group only now, when earlier groups may have set properties. */
   void begin(double atMs) {
-    Schedule now = new Schedule(element);
+    Schedule now = new Schedule(element, worker.seed + number);
     if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
     schedule = now;
     visible = element instanceof ThreadGroup stock ? stock : new ThreadGroup();
@@ -123,9 +135,13 @@ final class Group {
     if (!hasBegun()) return loops == null || !candidates.isEmpty();
     double nowMs = elapsedMs();
     if (nowMs >= countedAtMs + COUNT_EVERY_MS) count(nowMs);
-    boolean hasMore = scenario >= 0 && loops == null && !endsEarly && nowMs < schedule.endMs;
+    boolean hasMore = scenario >= 0 && (isOpen() || (loops == null && !endsEarly)) && nowMs < schedule.endMs;
     for (int thread : candidates) {
-      if (users.containsKey(thread) || (loops == null && stopped.get(thread))) continue;
+      if (isOpen() && nowMs < schedule.endMs) {
+        if (mayStart && Link.nowMs() < worker.leaseUntilMs) startArrivals(thread, nowMs);
+        continue;
+      }
+      if ((!isOpen() && users.containsKey(thread)) || (loops == null && stopped.get(thread))) continue;
       if (nowMs >= schedule.endsMs[thread]) {
         if (loops != null) drop(thread, "max_duration");
         continue;
@@ -133,11 +149,24 @@ final class Group {
       if (schedule.startsMs[thread] >= schedule.endsMs[thread] && loops == null) continue;
       hasMore = true;
       if (!mayStart || nowMs < schedule.startsMs[thread] || elapsedMs() > nowMs + MAX_TURN_MS) continue;
-      User user = new User(this, thread);
-      users.put(thread, user);
-      user.thread.start();
+      start(thread, thread);
     }
     return hasMore || !users.isEmpty();
+  }
+
+  private void startArrivals(int thread, double nowMs) {
+    while (loops.has(thread) && elapsedMs() <= nowMs + MAX_TURN_MS) {
+      int arrival = (int) (thread + loops.threads * loops.roundsOf(thread)[0]);
+      if (nowMs < schedule.arrivalsMs[arrival] || loops.take(thread) < 0) return;
+      if (nowMs <= schedule.arrivalsMs[arrival] + MAX_LATE_MS) start(thread, arrival);
+      else worker.results.dropped(scenario, "late", 1);
+    }
+  }
+
+  private void start(int thread, int id) {
+    User user = new User(this, thread, id);
+    users.put(id, user);
+    user.thread.start();
   }
 
   /** Counts the loops that are left when the run ends. */
@@ -154,7 +183,8 @@ final class Group {
   }
 
   private void remove(User user) {
-    users.remove(user.number);
+    users.remove(user.id);
+    if (isOpen()) return;
     if (user.hasTakenLastLoop) worker.results.ended(scenario);
     else if (user.hasMoved) return;
     else if (loops != null) drop(user.number, "max_duration");

@@ -1,5 +1,7 @@
-// Applies the agent's allow-list. Java asks the proxy selector before each connection of a socket or a URL, so the
-// check stands there. It catches mistakes, and clients that use NIO channels pass it by.
+// Applies the agent's allow-list. It catches mistakes, and native code passes it by.
+//
+// Every socket and channel asks the security manager before it connects or sends a datagram. Java 24 has removed that,
+// and leaves only the proxy selector, which sockets and URLs ask but channels do not.
 
 package loadswarm;
 
@@ -7,9 +9,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.*;
+import java.security.*;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
 
+@SuppressWarnings("removal")
 final class Guard extends ProxySelector {
   @SuppressWarnings("serial")
   static final class Refused extends SecurityException {
@@ -36,6 +40,32 @@ final class Guard extends ProxySelector {
   private final List<Network> allowed = new ArrayList<>();
   private final List<Network> forbidden = new ArrayList<>();
   private final Set<String> names = new HashSet<>();
+  /** The listed names have had these addresses. A client may keep one after the name has changed. */
+  private final Set<InetAddress> ofNames = ConcurrentHashMap.newKeySet();
+
+  /** This permits everything but connections, and so does not confine scripts. */
+  private final class Connections extends SecurityManager {
+    private final ThreadLocal<String> lookedUp = new ThreadLocal<>();
+
+    /** The port is -1 for the lookup of a name. A connection shows only the address, but messages need the name. */
+    @Override
+    public void checkConnect(String host, int port) {
+      String name = lookedUp.get();
+      if (port == -1) lookedUp.set(host);
+      else check(name != null && resolve(name).containsAll(resolve(host)) ? name : host, false);
+    }
+
+    @Override
+    public void checkMulticast(InetAddress address) {
+      check(address.getHostAddress(), false);
+    }
+
+    @Override
+    public void checkPermission(Permission permission) {}
+
+    @Override
+    public void checkPackageAccess(String name) {}
+  }
 
   static void install(JsonNode policy) throws UnknownHostException {
     installed = new Guard();
@@ -46,6 +76,23 @@ final class Guard extends ProxySelector {
       else installed.names.add(plain(text));
     }
     ProxySelector.setDefault(installed);
+    try {
+      // The public method would print four lines of warnings into the log of each run.
+      var install = System.class.getDeclaredMethod("implSetSecurityManager", SecurityManager.class);
+      install.setAccessible(true);
+      Policy.setPolicy(new Policy() {
+        @Override
+        public boolean implies(ProtectionDomain domain, Permission permission) {
+          return true;
+        }
+      });
+      // With a security manager, Java would otherwise never look a name up again.
+      if (Security.getProperty("networkaddress.cache.ttl") == null)
+        System.getProperties().putIfAbsent("sun.net.inetaddr.ttl", "30");
+      install.invoke(null, installed.new Connections());
+    } catch (ReflectiveOperationException | UnsupportedOperationException removed) {
+      System.out.println("WARN On this Java, the allow-list does not cover clients that use NIO. Use Java 17 or 21.");
+    }
   }
 
   /** A socket shows only the proxy, so the host of a request through one can be checked only once it has responded. */
@@ -71,6 +118,7 @@ final class Guard extends ProxySelector {
   private void check(String host, boolean hasResponded) {
     boolean isListed = names.contains(plain(host));
     List<InetAddress> addresses = resolve(host);
+    if (isListed && ofNames.size() < MAX_REMEMBERED) ofNames.addAll(addresses);
     if (addresses.isEmpty() ? isListed || !hasResponded : addresses.stream().allMatch(one -> allows(one, isListed)))
       return;
     REFUSED.add(host);
@@ -80,7 +128,7 @@ final class Guard extends ProxySelector {
   private boolean allows(InetAddress address, boolean isListed) {
     if (forbidden.stream().anyMatch(network -> network.contains(address))) return false;
     if (isListed || allowed.stream().anyMatch(network -> network.contains(address))) return true;
-    return names.stream().anyMatch(name -> resolve(name).contains(address));
+    return ofNames.contains(address) || names.stream().anyMatch(name -> resolve(name).contains(address));
   }
 
   /** Java caches its lookups, so these are the addresses that the client has got. */

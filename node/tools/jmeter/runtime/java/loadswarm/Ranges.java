@@ -96,7 +96,7 @@ final class Ranges {
   private boolean isNeededForLoop(JsonNode range) {
     Pool pool = pools.get(range.get("pool").asInt());
     Group group = owners.get(range.get("pool").asInt());
-    boolean isInLoop = group.loops != null && group.users.containsKey(range.get("vu").asInt());
+    boolean isInLoop = group.loops != null && group.isRunning(range.get("vu").asInt());
     return isInLoop && pool != group.loops && pool.allows(range.get("from").asLong());
   }
 

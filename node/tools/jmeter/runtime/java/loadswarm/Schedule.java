@@ -1,14 +1,19 @@
 // Says when each thread of a group starts and stops, as JMeter or the group's plug-in would have it.
+//
+// An Open Model group starts a new thread for each arrival. Here `threads` numbers take turns in the arrivals, which
+// makes them counted loops that move between agents as all others do.
 
 package loadswarm;
 
 import java.lang.reflect.Method;
 import java.util.*;
-import java.util.stream.IntStream;
+import java.util.stream.*;
+import org.apache.commons.lang3.function.Failable;
 import org.apache.jmeter.control.LoopController;
 import org.apache.jmeter.testelement.TestStateListener;
 import org.apache.jmeter.threads.*;
 import org.apache.jmeter.threads.ThreadGroup;
+import org.apache.jmeter.threads.openmodel.*;
 import org.apache.jorphan.collections.ListedHashTree;
 
 final class Schedule {
@@ -19,8 +24,16 @@ final class Schedule {
       Set.of("kg.apc.jmeter.threads.UltimateThreadGroup", "kg.apc.jmeter.threads.SteppingThreadGroup");
   /** This is the limit of plan/format.ts, which must hold before the arrays are made. */
   private static final int MAX_THREADS = 1_000_000;
+  /** Every agent holds the time of each arrival. */
+  private static final int MAX_ARRIVALS = 10_000_000;
+  /** With fewer numbers, agents get uneven shares. With more, a kill loses more, since two rounds are reserved. */
+  private static final int MIN_TURNS = 10;
+  private static final int MAX_TURNS = 1000;
+  private static final int ARRIVALS_PER_TURN = 2;
 
   final int threads;
+  /** This is null unless the group is of the Open Model. */
+  long[] arrivalsMs;
   /** This is negative if the threads loop until their time is over. */
   final int loops;
   final long[] startsMs;
@@ -30,10 +43,23 @@ final class Schedule {
   final boolean replacesThreads;
   private final AbstractThreadGroup group;
 
-  Schedule(AbstractThreadGroup group) {
+  /** All agents draw the same random arrivals from `seed`. Their number does not depend on it. */
+  Schedule(AbstractThreadGroup group, long seed) {
     this.group = group;
     String kind = group.getClass().getName();
     replacesThreads = kind.equals(CONCURRENCY);
+    if (group instanceof OpenModelThreadGroup open) {
+      ThreadSchedule steps = Failable.get(() -> ThreadScheduleUtils.ThreadSchedule(open.getScheduleString()));
+      double peakRate = drawArrivals(steps, open.getRandomSeed() == 0 ? seed : open.getRandomSeed());
+      int turns = (int) Math.max(MIN_TURNS, Math.min(MAX_TURNS, peakRate / ARRIVALS_PER_TURN));
+      threads = Math.min(arrivalsMs.length, turns);
+      loops = threads == 0 ? 0 : (arrivalsMs.length + threads - 1) / threads;
+      endMs = Math.round(1000 * steps.getTotalDuration());
+      startsMs = new long[threads];
+      endsMs = new long[threads];
+      Arrays.fill(endsMs, endMs);
+      return;
+    }
     if (!STOCK.contains(group.getClass()) && !replacesThreads && !SELF_SCHEDULING.contains(kind))
       throw refusal("it is of the kind " + group.getClass().getSimpleName());
     if (replacesThreads && Script.written(group.getProperty("TargetLevel")).contains("__tstFeedback"))
@@ -98,6 +124,28 @@ final class Schedule {
     kept.remove(kept.size() - 1);
     kept.addAll(simplified(points.subList(farthest, points.size())));
     return kept;
+  }
+
+  /** Returns the highest rate per second. */
+  private double drawArrivals(ThreadSchedule schedule, long seed) {
+    List<ThreadScheduleStep> steps = schedule.getSteps();
+    double rate = 0;
+    double peakRate = 0;
+    double count = 0;
+    for (int i = 0; i < steps.size(); i++) {
+      if (steps.get(i) instanceof ThreadScheduleStep.RateStep step) rate = step.getRate();
+      peakRate = Math.max(peakRate, rate);
+      if (!(steps.get(i) instanceof ThreadScheduleStep.ArrivalsStep step)) continue;
+      var next = steps.get(Math.min(i + 1, steps.size() - 1));
+      double endRate = next instanceof ThreadScheduleStep.RateStep end ? end.getRate() : rate;
+      count += step.getDuration() * (rate + endRate) / 2;
+    }
+    if (count > MAX_ARRIVALS) throw refusal("it has more than " + MAX_ARRIVALS + " arrivals");
+    LongStream.Builder times = LongStream.builder();
+    var seconds = new ThreadScheduleProcessGenerator(new Random(seed), schedule);
+    while (seconds.hasNext()) times.add(Math.round(1000 * seconds.nextDouble()));
+    arrivalsMs = times.build().toArray();
+    return peakRate;
   }
 
   private static int loopsOf(LoopController controller) {

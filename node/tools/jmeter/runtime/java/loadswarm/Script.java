@@ -165,13 +165,14 @@ final class Script {
                                                                : load;
       groups.add(new Group(element, own, groups.size() + 1));
     }
-    for (Group group : load) group.schedule = new Schedule(group.element);
+    for (Group group : load) group.schedule = new Schedule(group.element, 0);
     load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
     load.removeAll(empty);
     if (load.isEmpty())
       throw new Main.Refusal("the plan has no enabled thread group with threads and loops, besides setUp and tearDown");
     if (isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
-      while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0) leading.add(load.remove(0));
+      while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0 && !load.get(0).isOpen())
+        leading.add(load.remove(0));
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
   }
 

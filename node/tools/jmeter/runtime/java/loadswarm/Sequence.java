@@ -51,7 +51,7 @@ final class Sequence {
       if (!uses.containsKey(group)) continue;
       if (isKnownFor(group)) {
         blocks.put(group, knownTotal);
-        knownTotal += (long) group.schedule.threads * group.schedule.loops * uses.get(group);
+        knownTotal += group.loops.total * uses.get(group);
       } else others.add(group);
     }
     long stride = others.stream().mapToLong(group -> group.schedule.threads).sum();
@@ -82,8 +82,10 @@ final class Sequence {
 
   long take(User user) {
     Group group = user.group;
+    if (isPerThread && group.isOpen()) return user.count(this);
     Long block = blocks.get(group);
     if (block == null) return user.await(this, () -> tryToTake(user));
+    if (group.isOpen()) return first + block + (long) user.id * uses.get(group) + user.count(this);
     long use = user.loop * uses.get(group) + user.count(this);
     return isPerThread ? use : first + block + use * group.schedule.threads + user.number;
   }

@@ -24,6 +24,8 @@ final class User {
   final Group group;
   /** The number is that of the whole swarm, from 0. */
   final int number;
+  /** JMeter's number for the thread. It differs from `number` in an Open Model group, where it counts the arrivals. */
+  final int id;
   final Thread thread;
   /** If the swarm counts the group's loops, this is the number of the present one. */
   volatile long loop;
@@ -40,8 +42,10 @@ final class User {
   private Throwable death;
   private double loopStartMs = Double.NaN;
 
-  User(Group group, int number) {
+  User(Group group, int number, int id) {
     this.group = group;
+    this.id = id;
+    hasTakenLastLoop = group.isOpen();
     this.number = number;
     AbstractThreadGroup element = group.element;
     Root root = new Root();
@@ -56,8 +60,8 @@ final class User {
     tree.add(root, group.worker.results.new Listener(group));
     jmeter = new JMeterThread(
         tree, ended -> {}, new ListenerNotifier(), element == group.visible && element.isSameUserOnNextIteration());
-    jmeter.setThreadNum(number);
-    jmeter.setThreadName(element.getName() + " " + group.number + "-" + (number + 1));
+    jmeter.setThreadNum(id);
+    jmeter.setThreadName(element.getName() + " " + group.number + "-" + (id + 1));
     jmeter.setThreadGroup(group.visible);
     jmeter.putVariables(JMeterContextService.getContext().getVariables());
     jmeter.setEngine(group.worker.engine);
@@ -120,7 +124,7 @@ final class User {
     endLoop(true);
     awaitLease();
     Pool loops = group.loops;
-    if (loops != null)
+    if (loops != null && !group.isOpen())
       synchronized (loops) {
         long taken;
         while ((taken = group.worker.isEnding ? Pool.NONE_LEFT : loops.take(number)) == Pool.LIMITED) pause(loops);
@@ -166,7 +170,8 @@ final class User {
   private final class Root extends ThreadGroup implements NoThreadClone, ThreadListener, SampleMonitor {
     Root() {
       LoopController controller = new LoopController();
-      controller.setLoops(group.loops == null ? group.schedule.loops : LoopController.INFINITE_LOOP_COUNT);
+      int loops = group.loops == null ? group.schedule.loops : LoopController.INFINITE_LOOP_COUNT;
+      controller.setLoops(group.isOpen() ? 1 : loops);
       controller.setName(group.element.getName());
       setName(group.element.getName());
       setSamplerController(controller);

@@ -151,7 +151,7 @@ final class Worker {
     if (isFirst) {
       setupData.apply(null);
       Elements.TABLES.clear();
-      for (Group group : script.empty) if (!new Schedule(group.element).curve().isEmpty()) throw group.changed();
+      for (Group group : script.empty) if (!new Schedule(group.element, 0).curve().isEmpty()) throw group.changed();
     }
     for (Group group : script.load) {
       double sinceMs = Link.nowMs() - message.get("startMs").asDouble();
