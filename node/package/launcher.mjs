@@ -3,15 +3,18 @@
 // @ts-check
 
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import module from "node:module";
 import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
 import { program } from "./program.mjs";
 
-/** These commands may generate load for hours, so they take 50 ms to start Node again with our setting of malloc. */
-const LONG_RUNNING = ["agent", "run", "k6", "locust", "jmeter", "artillery", "breakpoint"];
-
 const args = process.argv.slice(2);
+const [command = ""] = args;
+/** These commands and those of the tools may run for hours, so they take 50 ms to start Node again for malloc's sake. */
+const isLongRunning =
+  ["agent", "run", "breakpoint"].includes(command) ||
+  (/^\w+$/.test(command) && existsSync(new URL(`../tools/${command}/command`, import.meta.url)));
 /** A shell passes these descriptors for `<(…)` or `3>FILE`. Replacing the process would close them. */
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),
@@ -19,12 +22,12 @@ const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
   // node/cli/heap.ts explains why agents have a compile cache of their own.
-  if (args[0] === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
+  if (command === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
   const hasExecve = process.platform !== "win32" && process.execve !== undefined;
   const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);
   // malloc reads its settings only when a process starts.
   const lacksSetting = process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined;
-  if (node === process.execPath && !(canReplace && lacksSetting && LONG_RUNNING.includes(args[0] ?? ""))) {
+  if (node === process.execPath && !(canReplace && lacksSetting && isLongRunning)) {
     Object.assign(process.env, env);
     module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
     await import(pathToFileURL(main).href);
