@@ -144,6 +144,9 @@ export class MessageProcess<From = unknown> {
   }
 
   #write(): void {
+    // Messages that are sent together wake the process once.
+    this.#input!.cork();
+    process.nextTick(() => this.#input!.uncork());
     for (const [topic, line] of this.#waiting) {
       if (this.#input!.writableNeedDrain) return;
       this.#waiting.delete(topic);
