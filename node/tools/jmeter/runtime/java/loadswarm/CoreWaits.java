@@ -2,40 +2,46 @@
 
 package loadswarm;
 
-import java.io.*;
+import java.io.IOException;
+import java.nio.file.*;
+import java.util.List;
 
 final class CoreWaits {
-  /** A thread reads its counter at most this often, and with many threads so seldom that 500 read in a second. */
-  private static final int MIN_INTERVAL_MS = 200;
-  private static final int INTERVAL_MS_PER_THREAD = 2;
-  private static double allWaitedMs;
-  private static double allElapsedMs;
-  private static double fraction;
+  /** This many threads of each group are watched. Each costs the reading of a file for every batch. */
+  private static final int MAX_WATCHED = 16;
+  private volatile Path file;
   private double readAtMs = Link.nowMs();
   private double waitedMs;
 
-  /** Returns the part since the last call, or the one before if no thread has read its counter. */
-  static synchronized double fraction() {
-    if (allElapsedMs > 0) fraction = allWaitedMs / allElapsedMs;
-    allWaitedMs = 0;
-    allElapsedMs = 0;
-    return fraction;
+  /** Returns the part since the last call. */
+  static double fractionIn(List<Group> groups) {
+    double waitedMs = 0;
+    double elapsedMs = 0;
+    for (Group group : groups)
+      for (CoreWaits one : group.users.values().stream().limit(MAX_WATCHED).map(user -> user.waits).toList()) {
+        double totalMs = one.totalMs();
+        double nowMs = Link.nowMs();
+        waitedMs += totalMs - one.waitedMs;
+        elapsedMs += nowMs - one.readAtMs;
+        one.waitedMs = totalMs;
+        one.readAtMs = nowMs;
+      }
+    return elapsedMs > 0 ? waitedMs / elapsedMs : 0;
   }
 
-  /** Only the thread that is measured may call this. */
-  void read(int threads) {
-    double nowMs = Link.nowMs();
-    if (nowMs < readAtMs + Math.max(MIN_INTERVAL_MS, INTERVAL_MS_PER_THREAD * threads)) return;
-    try (InputStream file = new FileInputStream("/proc/thread-self/schedstat")) {
-      double totalMs = Long.parseLong(new String(file.readNBytes(100)).split(" ")[1]) / 1e6;
-      synchronized (CoreWaits.class) {
-        allWaitedMs += totalMs - waitedMs;
-        allElapsedMs += nowMs - readAtMs;
-      }
-      waitedMs = totalMs;
+  void watchThisThread() {
+    try {
+      file = Path.of("/proc/thread-self/schedstat").toRealPath();
     } catch (IOException unknown) {
       // The CPU time of the process then decides alone.
     }
-    readAtMs = nowMs;
+  }
+
+  private double totalMs() {
+    try {
+      return file == null ? waitedMs : Long.parseLong(Files.readString(file).split(" ")[1]) / 1e6;
+    } catch (IOException ended) {
+      return waitedMs;
+    }
   }
 }

@@ -27,6 +27,7 @@ final class User {
   /** JMeter's number for the thread. It differs from `number` in an Open Model group, where it counts the arrivals. */
   final int id;
   final Thread thread;
+  final CoreWaits waits = new CoreWaits();
   /** If the swarm counts the group's loops, this is the number of the present one. */
   volatile long loop;
   volatile boolean hasEnded;
@@ -35,7 +36,6 @@ final class User {
   boolean hasTakenLastLoop;
   private final JMeterThread jmeter;
   private final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
-  private final CoreWaits waits = new CoreWaits();
   private volatile boolean isDismissed;
   private boolean isSampling;
   private boolean hasStarted;
@@ -109,6 +109,7 @@ final class User {
 
   private void run() {
     CURRENT.set(this);
+    waits.watchThisThread();
     try {
       jmeter.run();
       if (!hasStarted) throw new Main.Refusal("it could not be started, and the log says why");
@@ -212,7 +213,6 @@ final class User {
 
     @Override
     public void sampleEnded(Sampler sampler) {
-      if (Thread.currentThread() == thread) waits.read(group.users.size());
       synchronized (User.this) {
         isSampling = false;
       }

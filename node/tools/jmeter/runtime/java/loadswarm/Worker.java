@@ -249,7 +249,7 @@ final class Worker {
     double nowMs = Link.nowMs();
     double usedMs = cpuMs();
     double elapsedMs = nowMs - batchAtMs;
-    double waitingMs = Math.max(elapsedMs - BATCH_MS, elapsedMs * CoreWaits.fraction() / MAX_WAITING);
+    double waitingMs = Math.max(elapsedMs - BATCH_MS, elapsedMs * CoreWaits.fractionIn(script.load) / MAX_WAITING);
     double runningMs = (usedMs - cpuMs) / Runtime.getRuntime().availableProcessors();
     double busyMs = Math.min(elapsedMs, Math.max(runningMs, waitingMs));
     batchAtMs = nowMs;
