@@ -56,6 +56,7 @@ import {
 import type { RunView } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import { AgentMessages } from "./runs/messages.ts";
+import { SharedValues } from "./runs/shared-values.ts";
 import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
@@ -110,6 +111,7 @@ export class Agent {
   readonly log: Logger;
   readonly samples: AgentSamples;
   readonly messages: AgentMessages;
+  readonly #values: SharedValues;
   readonly #operators: Operators;
   readonly #startLeadMs: number;
   readonly #shell: Shell;
@@ -162,6 +164,7 @@ export class Agent {
       onSamples: (run, batch) => this.samples.take(run, batch),
       onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
       gather: (run) => this.#gather(run),
+      share: (run, request) => this.#values.share(run, request),
       mailboxOf: (run) => this.messages.mailboxOf(run),
       onQuit: (run) => this.#shell.input({ kind: "abort", run, reason: "", isFinished: true }),
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
@@ -197,6 +200,7 @@ export class Agent {
     this.#metrics = this.#createMetrics(config);
     this.samples = new AgentSamples(network.samples, this.#shell.machine);
     this.messages = new AgentMessages(network.messages, this.#shell.machine);
+    this.#values = new SharedValues(network.values, this.#shell.machine);
   }
 
   /**
@@ -225,7 +229,8 @@ export class Agent {
     const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
     const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
-    await Promise.all([agent.support(), agent.#loadHistory(), agent.samples.serve(), agent.messages.serve()]).catch(
+    const services = [agent.samples, agent.messages, agent.#values];
+    await Promise.all([agent.support(), agent.#loadHistory(), ...services.map((one) => one.serve())]).catch(
       async (cause: unknown) => {
         await agent.close();
         throw cause;

@@ -21,7 +21,8 @@ import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/spawn.ts";
 
-export interface EngineOptions extends EngineListener, Pick<ToolEngineOptions, "programs" | "gather" | "mailboxOf"> {
+export interface EngineOptions
+  extends EngineListener, Pick<ToolEngineOptions, "programs" | "gather" | "share" | "mailboxOf"> {
   /** The id of this agent, which is put into its snapshots. */
   member: string;
   /** The number of load threads. */

@@ -57,6 +57,7 @@ export class Mesh implements Network {
   readonly blobs: BlobStreams;
   readonly calls: Calls;
   readonly samples: Calls;
+  readonly values: Calls;
   readonly messages: Calls;
   readonly pushes: Calls;
   readonly #host: Host;
@@ -110,6 +111,7 @@ export class Mesh implements Network {
     this.blobs = new BlobStreams(host, streamEvents);
     this.calls = new Calls(host, streamEvents);
     this.samples = new Calls(host, streamEvents, "/loadswarm/samples/1");
+    this.values = new Calls(host, streamEvents, "/loadswarm/values/1");
     this.messages = new Calls(host, streamEvents, "/loadswarm/messages/1");
     const wasMember = (peer: string): boolean => this.#events?.wasMember?.(peer) ?? false;
     this.pushes = new Calls(host, { ...streamEvents, isMember: wasMember }, "/loadswarm/pushes/1");

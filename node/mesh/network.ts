@@ -14,9 +14,10 @@ export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
   readonly blobs: BlobNetwork;
-  /** The history, the samples and the messages of runs each have a protocol of their own. */
+  /** The history, the samples, the shared values and the messages of runs each have a protocol of their own. */
   readonly calls: CallNetwork;
   readonly samples: CallNetwork;
+  readonly values: CallNetwork;
   readonly messages: StreamNetwork;
   /** This carries the pushes that a leaver could not deliver. Its sender is no longer a member by then. */
   readonly pushes: CallNetwork;
@@ -141,6 +142,7 @@ export const SOLO: Network = {
   },
   calls: NO_CALLS,
   samples: NO_CALLS,
+  values: NO_CALLS,
   messages: { ...NO_CALLS, accept: () => Promise.resolve(), open: () => Promise.reject(new Error("it has no peers")) },
   pushes: NO_CALLS,
   send() {},

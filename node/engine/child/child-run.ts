@@ -10,6 +10,7 @@ import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { cleanerOf, RunLog } from "../threads/log.ts";
 import type { PhaseJob } from "../threads/phase.ts";
+import type { ToolEngineOptions } from "../threads/process-engine.ts";
 import { ChildLoad } from "./child-load.ts";
 import { ChildPhase } from "./child-phase.ts";
 import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
@@ -19,7 +20,7 @@ import { Worker } from "./worker.ts";
 /** Even a run that is interrupted leaves its processes this long to stop their users and send their last batch. */
 const MIN_GRACE_MS = 2000;
 
-export interface ChildOptions extends EngineListener {
+export interface ChildOptions extends EngineListener, Pick<ToolEngineOptions, "share"> {
   readonly member: string;
   readonly clock: SharedClock;
   readonly guard: GuardPolicy;
@@ -154,6 +155,8 @@ export class ChildRun implements RunControl {
       else if (message.kind === "abort") this.#abort(message.reason);
       else if (message.kind === "phaseEnded") this.#phase?.take(message);
       else if (message.kind === "post") this.#mailbox?.post({ process: index, data: message.data }, message.isUrgent);
+      else if (message.kind === "share")
+        void this.#options.share?.(this.#run, message).then((values) => worker.send({ kind: "shared", ...values }));
       else this.#test.onMessage(message, index, this);
     });
     worker.send({ kind: "setup", ...this.#test.setup(index) });

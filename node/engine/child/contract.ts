@@ -13,12 +13,15 @@
 //
 // If the run has a mailbox, a process may at any time "post" to the command that follows the run. It gets that command's
 // messages as "letter" (`data`), and "follower" (`isPresent`) when the command is gone or back.
+//
+// A process may "share" values with those of the other agents. It gets theirs as "shared" before it shares again.
 
 import type { RangeReport } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
 import type { LogLine, Phase } from "../base/resources.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { Command, OnOutput } from "./process.ts";
 
 /** What has happened in the `elapsedMs` before `atMs`. A tool adds its results. */
@@ -47,6 +50,7 @@ export type FromChild =
   /** "starting" comes just before the first users, who may keep the process from sending a batch for seconds. */
   | { readonly kind: "alive" | "starting" | "quit" }
   | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
+  | ({ readonly kind: "share" } & ValuesRequest)
   | { readonly kind: "abort"; readonly reason: string }
   | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
   | ChildBatch;

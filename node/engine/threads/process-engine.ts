@@ -40,6 +40,22 @@ export interface ProcessEngine {
   close(): Promise<void>;
 }
 
+/** Of two values with one key, that with the later time wins. Only the tool knows what the texts mean. */
+export type SharedValue = readonly [key: string, text: string, atMs: number, author: string];
+
+/** A process gives its own changes, and asks for those after the `version` of the last response. */
+export interface ValuesRequest {
+  readonly after: number;
+  readonly values: readonly SharedValue[];
+}
+
+/** `isCurrent` is false if the other agents were not reached, and `isStopped` true if the run was stopped or aborted. */
+export interface ValuesResponse extends Readonly<Record<"isCurrent" | "isStopped", boolean>> {
+  readonly version: number;
+  readonly values: readonly SharedValue[];
+  readonly pauseMs: number;
+}
+
 /** What the agent gives the engine of a tool. */
 export interface ToolEngineOptions extends EngineListener {
   readonly member: string;
@@ -50,6 +66,8 @@ export interface ToolEngineOptions extends EngineListener {
   readonly programs?: Programs;
   /** Resolves to the present summary of a run, from the whole swarm. */
   gather?(run: string): Promise<object>;
+  /** Exchanges the values that the processes of a run share across the swarm. Never rejects. */
+  share?(run: string, request: ValuesRequest): Promise<ValuesResponse>;
   /** Returns null if the processes of the run exchange no messages with a command. */
   mailboxOf?(run: string): Mailbox | null;
 }

@@ -28,7 +28,7 @@ export const THRESHOLD = flag(
 
 export const PER_PROCESS_LOCKS = toggle(
   "per-process-locks",
-  "accept that the locks, barriers and queues of a JMeter plan hold only within each agent",
+  "accept that the locks, barriers, queues and properties of a JMeter plan hold only within each agent",
 );
 
 export const INPUTS = [THRESHOLD, PER_PROCESS_LOCKS] as const;

@@ -116,13 +116,14 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     const { get, column, of } = target;
     const counter = { "CounterConfig.start": 10, "CounterConfig.incr": 2, "CounterConfig.name": "count" };
     const assertion = element("SizeAssertion", "is empty", { "SizeAssertion.size": 0, "SizeAssertion.operator": 1 });
+    const shared = '${__BeanShell(bsh.shared.word + props.get("map").size())}';
     const plan = jmx(
       rows("row", "shareMode.all"),
       threads(
         "prepare",
         { count: 1, loops: 1, kind: "SetupThreadGroup" },
         get("/setup/${row}"),
-        script('props.put("token", "t");'),
+        script('props.put("token", "t"); props.put("map", new java.util.concurrent.ConcurrentHashMap());'),
       ),
       threads("log in", { count: 1, loops: 1 }, get("/login/${row}/${__setProperty(session,s)}")),
       threads(
@@ -132,6 +133,7 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         rows("own", "shareMode.thread"),
         get("/first/${row}/${count}/${__counter(FALSE)}/${__threadNum}-${own}/${__P(token)}${__P(session)}"),
         quota(0, 5, get("/five")),
+        script('props.get("map").put(ctx.getThreadNum(), 1); if (ctx.getThreadNum() == 6) bsh.shared.word = "w";'),
         quota(
           1,
           25,
@@ -143,8 +145,17 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
           ),
         ),
       ),
-      threads("second", { count: 5, loops: 3 }, rows("again", "shareMode.group"), get("/second/${row}/${again}")),
-      threads("clean up", { count: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown/${row}/${__P(token)}")),
+      threads(
+        "second",
+        { count: 5, loops: 3 },
+        rows("again", "shareMode.group"),
+        get("/second/${row}/${again}/" + shared),
+      ),
+      threads(
+        "clean up",
+        { count: 1, loops: 1, kind: "PostThreadGroup" },
+        get("/teardown/${row}/${__P(token)}/" + shared),
+      ),
     ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
     const { code, summary, stderr } = await publish("serial", plan, 46);
 
@@ -170,13 +181,14 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     assert.deepEqual([...new Set(column("first", 4)), ...column("teardown", 1)], ["ts", "t"]);
     assert.deepEqual(sorted(column("second", 1)), range(15));
     assert.deepEqual([of("five").length, of("quarter").length], [5, 7]);
-    // The sample of the script counts too.
-    assert.deepEqual([summary.requests.total, summary.requests.failed], [target.requests.length + 1, 7]);
+    assert.deepEqual([...new Set(column("second", 2)), ...column("teardown", 2)], ["w7", "w7"]);
+    // The samples of the scripts count too.
+    assert.deepEqual([summary.requests.total, summary.requests.failed], [target.requests.length + 29, 7]);
     assert.deepEqual([summary.iterations.completed, summary.agents.reported, summary.groups], [43, 3, ["::buy"]]);
     assert.match(summary.failures.find(({ name }) => name === "get").reason, /wrong size: It was \d+ bytes/);
   });
 
-  it("divides all kinds of group, keeps to the allow-list, and fails if a thread dies", async () => {
+  it("divides all kinds of group, keeps to the allow-list, fails if a thread dies, and obeys a stop", async () => {
     using target = await startTarget();
     using other = await startTarget("127.0.0.2");
     const { get, column, of } = target;
@@ -186,7 +198,7 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     const steps = { "Start users count": 2, "Start users period": 2, flighttime: 4 };
     const levels = { TargetLevel: 4, RampUp: 4, Steps: 2, Hold: 2, Unit: "S" };
     const precise = { throughput: 20, throughputPeriod: 1, duration: 3, batchSize: 1 };
-    const schedule = "rate(10/sec) random_arrivals(3 sec) pause(3 sec)";
+    const schedule = "rate(10/sec) random_arrivals(3 sec) pause(60 sec)";
     const address = `new InetSocketAddress("127.0.0.2", ${new URL(other.url).port})`;
     const strays = [
       `java.nio.channels.SocketChannel.open(${address})`,
@@ -197,6 +209,11 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         java.net.http.HttpResponse.BodyHandlers.discarding())`,
     ];
     const groovy = (text) => element("JSR223Sampler", "code", { scriptLanguage: "groovy", script: text });
+    // No single agent has 14 threads, so this ends only if the count is that of the swarm.
+    const watcher = `def count = { org.apache.jmeter.threads.JMeterContextService.getNumberOfThreads() }
+      while (count() < 14) Thread.sleep(20)
+      while (count() > 1) Thread.sleep(20)
+      ctx.getEngine().stopTest(false)`;
     const plan = jmx(
       element(
         "OpenModelThreadGroup",
@@ -204,6 +221,8 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         { "OpenModelThreadGroup.schedule": schedule },
         rows("own", "shareMode.group") + get("/open/${__threadNum}/${own}"),
       ),
+      threads("watcher", { count: 1, loops: 1, seconds: 60 }, groovy(watcher)),
+      threads("clean up", { count: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown")),
       threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
       threads(
         "stepping",
@@ -235,6 +254,8 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     assert.deepEqual([other.requests.length, summary.errors.find(({ kind }) => kind === "blocked")?.count], [0, 1]);
     assert.deepEqual([other.connections.length, summary.requests.failed], [0, 1 + strays.length]);
     assert.deepEqual([sorted(column("open", 0)), sorted(column("open", 1))], [range(30, 1), range(30)]);
+    assert.deepEqual(of("teardown"), []);
+    assert.ok(target.requests[0].atMs > performance.now() - 55_000, "the watcher has stopped the test");
     const missing = range(200).filter((row) => !column("rows", 0).includes(String(row)));
     assert.deepEqual(
       [missing, of("rows").length],

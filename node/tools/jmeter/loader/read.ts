@@ -75,9 +75,10 @@ export const read: Reader = async (input, context) => {
 
   const isRemote = context.origin !== "user" || (options.to ?? null) !== null;
   const acceptsLocal = options["per-process-locks"] ?? false;
-  if (isRemote || (options.agents ?? 1) > 1) {
-    if (!acceptsLocal)
-      refuseSharedState([...sharedStateOf(elements, inspection.layout, scriptOf), ...inspection.local]);
+  const isDivided = isRemote || (options.agents ?? 1) > 1;
+  const { refused, usesValues } = sharedStateOf(elements, inspection.layout, scriptOf);
+  if (isDivided) {
+    if (!acceptsLocal) refuseSharedState([...refused, ...inspection.local]);
     warnAboutFiles(elements, isRemote && included.length === 0 ? open : [], context);
   }
   const flags = isRemote
@@ -97,6 +98,7 @@ export const read: Reader = async (input, context) => {
     env: context.origin === "user" ? variablesReadBy(texts, context.env) : {},
     results: options.wantsResults ?? false,
     acceptsLocal,
+    sharesValues: isDivided && usesValues && !acceptsLocal,
     layout: inspection.layout,
   };
   const document = { name: planNameOf(file, "jmeter"), jmeter, ...(options.threshold?.length && { thresholds }) };

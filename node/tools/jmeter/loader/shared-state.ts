@@ -19,23 +19,40 @@ const KINDS: readonly (readonly [RegExp, string])[] = [
 const CODE: readonly (readonly [RegExp, string])[] = [
   [/\$\{__fifo\w+\(/, "uses a queue"],
   [/\$\{__(CSVRead|StringFromFile|XPath)\(/, "would give each agent all rows"],
-  [/\bbsh\.shared\b/, "shares variables among threads"],
+];
+
+/** Code that names one of these may change what the agents then pass on to each other (SharedValues.java). */
+const VALUES = /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\bgetNumberOfThreads\b/;
+const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
+/** Matches the reading of such a value, directly or into a variable that is used later. */
+const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
+const WRITE =
+  /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*[-+=](?![=~])/;
+
+/** Values take a moment to reach other agents, so code that builds on the previous value would lose changes. */
+const UPDATES: readonly (readonly [RegExp, string])[] = [
+  [/\bsynchronized\b/, "takes a lock"],
+  [/\bprops\.(compute\w*|merge|putIfAbsent)\b/, "updates a property in one step"],
+  [/\$\{__setProperty\([^,]*,\s*\$\{__(int|long)Sum\(\$\{__(P|property)\(/, "counts in a property"],
+  [new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=)`), "counts in a property"],
   [
-    /\$\{__setProperty\(|\b(props|JMeterUtils|getJMeterProperties\(\))\.(put|putIfAbsent|setProperty|compute\w*|merge|remove)\b|\bprops(\[[^\]\n]*\]|\.\w+)\s*[-+]?=(?![=~])/,
-    "sets a property during the load",
+    new RegExp(String.raw`${READ_THEN}(\.(add|addAll|poll|pop|push|offer)\(|<<)`),
+    "changes a list that all threads share",
   ],
 ];
+const INCREMENT = new RegExp(String.raw`${READ_THEN}[-+]\s*1L?\b`);
 
 /** A setUp group may put one of these into a property, and each agent then gets a copy of it. */
 const CONCURRENT =
   /\b(Atomic(Integer|Long)|\w*Blocking(Queue|Deque)|ConcurrentLinked\w+|CountDownLatch|CyclicBarrier|Semaphore|ReentrantLock)\b/;
 
-/** Returns one sentence for each such element. `scriptOf` returns the text of an element's script file. */
+/** `refused` has one sentence for each element that cannot be divided. `scriptOf` returns the text of an element's script file. */
 export function sharedStateOf(
   elements: readonly Element[],
   { serial, groups }: Layout,
   scriptOf: (element: Element) => string,
-): string[] {
+): { refused: string[]; usesValues: boolean } {
+  let usesValues = false;
   const runsOnce = (group: Element | null): boolean =>
     group !== null &&
     (["SetupThreadGroup", "PostThreadGroup"].includes(group.kind) ||
@@ -49,13 +66,17 @@ export function sharedStateOf(
     if (runsOnce(group) || kind === "TestPlan" || kind === "Arguments") return undefined;
     if (propertyOf(element, "InterleaveControl.accrossThreads").toLowerCase() === "true")
       return "takes turns among threads";
-    return (KINDS.find(([pattern]) => pattern.test(kind)) ?? CODE.find(([pattern]) => pattern.test(code)))?.[1];
+    const hasValues = VALUES.test(code);
+    usesValues ||= hasValues;
+    if (hasValues && WRITE.test(code) && INCREMENT.test(code)) return "counts in a property";
+    const patterns = hasValues ? [...CODE, ...UPDATES] : CODE;
+    return (KINDS.find(([pattern]) => pattern.test(kind)) ?? patterns.find(([pattern]) => pattern.test(code)))?.[1];
   };
   const sentences = elements.flatMap((element) => {
     const reason = reasonOf(element);
     return reason === undefined ? [] : [`"${element.name}" (${element.place.file}:${element.place.line}) ${reason}`];
   });
-  return [...new Set(sentences)];
+  return { refused: [...new Set(sentences)], usesValues };
 }
 
 /** @throws LoadswarmError PLAN_INVALID if there is any sentence */
@@ -65,6 +86,6 @@ export function refuseSharedState(sentences: readonly string[]): void {
   throw new LoadswarmError(
     "PLAN_INVALID",
     `the plan would behave differently on more than one agent: ${sentences.slice(0, MAX_LISTED).join("; ")}${more}`,
-    "Run it on one agent, or add --per-process-locks if each agent may have its own. Properties of a setUp group reach all agents.",
+    "Run it on one agent, or add --per-process-locks if each agent may have its own locks, queues and properties.",
   );
 }

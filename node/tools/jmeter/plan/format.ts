@@ -46,6 +46,7 @@ const JMETER = struct("A JMeter plan, which real JMeter runs.", {
   ),
   results: optional(flag("If true, the lines of the results file go to the command.")),
   acceptsLocal: optional(flag("If true, each process may have its own locks and queues.")),
+  sharesValues: optional(flag("If true, the properties that the load sets reach the other agents.")),
   layout: struct("What JMeter found in the file.", {
     serial: flag("Whether the groups run one after another."),
     setup: flag("Whether one agent runs something before the load."),
@@ -56,7 +57,8 @@ const JMETER = struct("A JMeter plan, which real JMeter runs.", {
 
 function read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<JmeterPlan> {
   const written = document["jmeter"] as Partial<JmeterSettings> & Pick<JmeterSettings, "file" | "layout">;
-  const jmeter = { cwd: ".", args: [], jars: [], env: {}, results: false, acceptsLocal: false, ...written };
+  const flags = { results: false, acceptsLocal: false, sharesValues: false };
+  const jmeter = { cwd: ".", args: [], jars: [], env: {}, ...flags, ...written };
   const { layout } = jmeter;
   for (const name of Object.keys(document["files"] ?? {}))
     if (!RELATIVE.test(name)) problems.push({ path: ["files", name], message: "must be a relative path without .." });

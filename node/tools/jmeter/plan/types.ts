@@ -23,6 +23,8 @@ export interface JmeterSettings {
   readonly results: boolean;
   /** If true, the user accepts that each process has its own locks and queues. */
   readonly acceptsLocal: boolean;
+  /** If true, what the threads put into properties and `bsh.shared` is passed on to the other agents. */
+  readonly sharesValues: boolean;
   readonly layout: Layout;
 }
 

@@ -55,6 +55,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
       layout,
       results,
       acceptsLocal,
+      sharesValues: settings.sharesValues,
     }),
     usersAt: (elapsedMs) => starts.at(elapsedMs),
     recorderOf: (arena, phase) => new BatchRecorder(arena, plan, phase ?? starts, shown),

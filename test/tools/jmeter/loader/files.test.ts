@@ -63,12 +63,34 @@ it("what threads share is found in fragments and script files, but not in setUp 
     ),
   );
   const found = sharedStateOf(elements, { serial: false, groups: [] }, ({ name }) =>
-    name === "file" ? 'props["n"] = 1' : "",
+    name === "file" ? 'props["n"] += 1' : "",
   );
   assert.deepEqual(
-    found.map((sentence) => sentence.replace(/ \(.*\)/, "")),
-    ['"wait" is a barrier', '"file" sets a property during the load'],
+    found.refused.map((sentence) => sentence.replace(/ \(.*\)/, "")),
+    ['"wait" is a barrier', '"file" counts in a property'],
   );
+});
+
+it("values that are set are shared, and code that builds on the previous value is refused", () => {
+  const judged = (code) => {
+    const { elements } = read(jmx(group({}, script(code))));
+    const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, () => "");
+    return refused[0]?.replace(/.*\) /, "") ?? (usesValues ? "shared" : "local");
+  };
+  const cases = {
+    'vars.put("n", "" + (n + 1))': "local",
+    "${__setProperty(token,${token})}": "shared",
+    'if (props.get("token") == null) props.put("token", vars.get("token"))': "shared",
+    "Map map = bsh.shared.map;\nmap.put(a, b);\nbsh.shared.map = map;": "shared",
+    'def ids = [];\nids.add(1)\nprops.put("ids", ids)': "shared",
+    'props.put("n", (props.get("n") as int) + 1)': "counts in a property",
+    'int n = props.get("n");\nn++;\nprops.put("n", n);': "counts in a property",
+    "${__setProperty(n,${__intSum(${__P(n)},1)})}": "counts in a property",
+    'def ids = props.get("ids")\nids << id': "changes a list that all threads share",
+    "bsh.shared.ids.add(id);": "changes a list that all threads share",
+    'synchronized (props) { props.put("a", "b") }': "takes a lock",
+  };
+  assert.deepEqual(Object.fromEntries(Object.keys(cases).map((code) => [code, judged(code)])), cases);
 });
 
 describe("the files of a plan", () => {

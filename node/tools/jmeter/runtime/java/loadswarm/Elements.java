@@ -248,6 +248,10 @@ public final class Elements {
         intervalMs = Math.floor(carriedMs);
         carriedMs -= intervalMs;
       }
+      // This mode multiplies the interval by JMeter's count of threads, which may include those of other agents.
+      int all = JMeterContextService.getNumberOfThreads();
+      if (mode == ConstantThroughputTimer.Mode.AllActiveThreads)
+        intervalMs *= Math.max(1.0, all - user.group.worker.shared.otherThreads) / Math.max(1, all);
       own.setThroughput(60_000 / intervalMs);
       return own.delay();
     }

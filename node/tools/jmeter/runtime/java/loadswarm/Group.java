@@ -130,7 +130,9 @@ final class Group {
 
   /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
   boolean turn(boolean mayStart) {
-    for (User user : users.values()) if (user.hasEnded) remove(user);
+    // The next group and the teardown must find the properties that a thread has set.
+    for (User user : users.values())
+      if (!Double.isNaN(user.endedAtMs) && worker.shared.isCurrentSince(user.endedAtMs)) remove(user);
     List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();
     if (!hasBegun()) return loops == null || !candidates.isEmpty();
     double nowMs = elapsedMs();

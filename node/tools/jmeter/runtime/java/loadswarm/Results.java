@@ -140,7 +140,8 @@ final class Results {
         if (writesFile && group.scenario >= 0) {
           // JMeter's report draws the number of threads from these two.
           result.setGroupThreads((int) Math.round(result.getGroupThreads() / group.worker.shareOf(group)));
-          result.setAllThreads((int) Math.round(result.getAllThreads() / group.worker.shareOf(null)));
+          int own = Math.max(1, result.getAllThreads() - group.worker.shared.otherThreads);
+          result.setAllThreads((int) Math.round(own / group.worker.shareOf(null)));
         }
         if (writesFile) write(event);
         if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0

@@ -33,6 +33,7 @@ final class Script {
 
   final HashTree tree;
   final boolean isSerial;
+  final boolean tearsDownAfterStop;
   final List<Group> setup = new ArrayList<>();
   /** In a serial plan, the single threads that come first run with setup, so that their properties reach all agents. */
   final List<Group> leading = new ArrayList<>();
@@ -61,6 +62,7 @@ final class Script {
       throw new Main.Refusal("the file has no enabled test plan");
     compile();
     isSerial = plan.isSerialized();
+    tearsDownAfterStop = plan.isTearDownOnShutdown();
     findGroups(plan);
     for (List<Group> groups : List.of(setup, leading, load, teardown))
       for (Group group : groups) scan(group, group.tree.getTree(group.element), true);

@@ -2,11 +2,13 @@
 
 package loadswarm;
 
+import bsh.*;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.*;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.*;
+import org.apache.commons.lang3.function.Failable;
 import org.apache.jmeter.threads.JMeterContextService;
 import org.apache.jmeter.util.JMeterUtils;
 
@@ -14,11 +16,15 @@ final class SetupData {
   /** This stands for the folder of the run's files, which each agent has in another place. */
   private static final String ROOT = "\0root";
 
-  private final String author = UUID.randomUUID().toString();
+  /** The load shares the first two of `stores`. Libraries keep facts of their own machine in the system properties. */
+  static final int SHARED_STORES = 2;
+
+  final String author = UUID.randomUUID().toString();
+  final List<Map<Object, Object>> stores =
+      List.of(JMeterUtils.getJMeterProperties(), new BeanShellShared(), System.getProperties());
   private final Script script;
   private final String root;
   private final boolean acceptsLocal;
-  private final List<Properties> stores = List.of(JMeterUtils.getJMeterProperties(), System.getProperties());
   private final List<Map<Object, Object>> before = stores.stream().<Map<Object, Object>>map(HashMap::new).toList();
   private boolean isApplied;
 
@@ -32,7 +38,7 @@ final class SetupData {
     List<Object> properties = new ArrayList<>();
     for (int i = 0; i < stores.size(); i++)
       for (var entry : stores.get(i).entrySet())
-        if (!entry.getValue().equals(before.get(i).get(entry.getKey())))
+        if (!Objects.equals(entry.getValue(), before.get(i).get(entry.getKey())))
           properties.add(Link.object("store", i, "name", entry.getKey().toString(), "value", packed(entry.getValue())));
     Map<String, String> variables = Script.variables();
     variables.replaceAll((name, value) -> value.replace(root, ROOT));
@@ -59,7 +65,7 @@ final class SetupData {
   }
 
   /** What cannot travel is an error only for an agent that would need it. */
-  private Object packed(Object value) {
+  Object packed(Object value) {
     if (value instanceof CharSequence text) return text.toString().replace(root, ROOT);
     boolean isShared = value instanceof BlockingQueue || value instanceof ConcurrentLinkedQueue
         || value instanceof AtomicInteger || value instanceof AtomicLong;
@@ -74,7 +80,7 @@ final class SetupData {
     return Link.object("bytes", bytes.toByteArray());
   }
 
-  private Object unpacked(String name, JsonNode value) {
+  Object unpacked(String name, JsonNode value) {
     if (value.isTextual()) return value.asText().replace(ROOT, root);
     String flaw = value.path("flaw").asText();
     if (value.has("bytes"))
@@ -83,6 +89,36 @@ final class SetupData {
       } catch (IOException | ClassNotFoundException error) {
         flaw = error.toString();
       }
-    throw new Main.Refusal("the property " + name + " of setUp cannot be passed to other agents: " + flaw);
+    throw new Main.Refusal("the property " + name + " cannot be passed to other agents: " + flaw);
+  }
+
+  /** Shows the variables of `bsh.shared` as a map. */
+  private static final class BeanShellShared extends AbstractMap<Object, Object> {
+    private final Interpreter shell = new Interpreter();
+
+    private NameSpace space() throws EvalError {
+      return ((This) shell.get("bsh.shared")).getNameSpace();
+    }
+
+    @Override
+    public Set<Entry<Object, Object>> entrySet() {
+      return Failable.get(() -> {
+        Map<Object, Object> all = new HashMap<>();
+        for (String name : space().getVariableNames()) all.put(name, Primitive.unwrap(space().getVariable(name)));
+        return all.entrySet();
+      });
+    }
+
+    @Override
+    public Object put(Object name, Object value) {
+      Failable.run(() -> space().setVariable((String) name, value == null ? Primitive.NULL : value, false));
+      return null;
+    }
+
+    @Override
+    public Object remove(Object name) {
+      Failable.run(() -> space().unsetVariable((String) name));
+      return null;
+    }
   }
 }

@@ -30,7 +30,8 @@ final class User {
   final CoreWaits waits = new CoreWaits();
   /** If the swarm counts the group's loops, this is the number of the present one. */
   volatile long loop;
-  volatile boolean hasEnded;
+  /** This is NaN while the thread runs. */
+  volatile double endedAtMs = Double.NaN;
   /** True if the thread did not stop by its plan, but because the swarm took it away. */
   volatile boolean hasMoved;
   boolean hasTakenLastLoop;
@@ -118,7 +119,7 @@ final class User {
     }
     endLoop(death == null && !hasMoved && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
     if (death != null) group.worker.died(group, death);
-    hasEnded = true;
+    endedAtMs = Link.nowMs();
   }
 
   private void beginLoop() {

@@ -25,6 +25,7 @@ final class Worker {
 
   final Results results;
   final Ranges ranges;
+  final SharedValues shared;
   final long seed;
   /** Elements and scripts stop the test through this. */
   final StandardJMeterEngine engine = new StandardJMeterEngine() {
@@ -42,6 +43,7 @@ final class Worker {
   /** These groups of setup or teardown have yet to end. The groups of one list run together. */
   private final Deque<List<Group>> steps = new ArrayDeque<>();
   private String phase;
+  private double phaseAtMs;
   private volatile String phaseError;
   private volatile JsonNode users;
   private boolean isIdle;
@@ -50,7 +52,7 @@ final class Worker {
   private double batchAtMs = Link.nowMs();
   private double cpuMs;
 
-  Worker(Script script, JsonNode setup) throws IOException {
+  Worker(Script script, JsonNode setup) throws IOException, ReflectiveOperationException {
     this.script = script;
     if (!Link.isSame(script.layout(), setup.get("layout")))
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
@@ -67,6 +69,7 @@ final class Worker {
     }
     JMeterContextService.getContext().setSamplingStarted(true);
     setupData = new SetupData(script, setup);
+    shared = new SharedValues(setupData, setup.get("sharesValues").asBoolean());
   }
 
   static void reportSoon() {
@@ -82,6 +85,8 @@ final class Worker {
         for (JsonNode message = messages.poll(TURN_MS, TimeUnit.MILLISECONDS); message != null;
             message = messages.poll())
           if (!take(message)) return;
+        double runMs = users == null ? 0 : Link.nowMs() - users.get("startMs").asDouble();
+        if (phase != null || !isLoadOver) shared.turn(runMs, phase == null && Link.nowMs() >= leaseUntilMs);
         if (phase != null) turnPhase();
         else if (!isLoadOver) turnLoad();
       } catch (Main.Refusal refusal) {
@@ -129,10 +134,13 @@ final class Worker {
       case "setupData" -> setupData.apply(message.get("data").asText());
       case "users" -> follow(message);
       case "ranges" -> ranges.apply(message);
+      case "shared" -> shared.take(message);
       case "end" -> end(message.path("graceMs").asDouble());
       case "phase" -> beginPhase(message);
       case "cancel" -> failPhase("it was stopped");
       case "stopTest" -> {
+        shared.isStopped |= phase == null;
+        if (phase == null && !script.teardown.isEmpty()) shared.begin(true);
         if (phase == null) Link.send(Link.object("kind", "quit"));
         else failPhase(phase.equals("setup") ? "a setUp group has stopped the test" : null);
       }
@@ -150,6 +158,7 @@ final class Worker {
     users = message;
     if (isFirst) {
       setupData.apply(null);
+      shared.begin(false);
       Elements.TABLES.clear();
       for (Group group : script.empty) if (!new Schedule(group.element, 0).curve().isEmpty()) throw group.changed();
     }
@@ -172,7 +181,8 @@ final class Worker {
       JsonNode offset = isReady && !isEnding && !group.hasBegun() ? users.get("startsMs").get(group.scenario) : null;
       double startMs = offset == null || offset.isNull() ? Double.POSITIVE_INFINITY
                                                          : users.get("startMs").asDouble() + offset.asDouble();
-      if (Link.nowMs() >= startMs) group.begin(startMs);
+      boolean isFirst = offset != null && offset.asDouble() == 0 && !users.get("isLate").asBoolean();
+      if (Link.nowMs() >= startMs && (isFirst || shared.isCurrentSince(startMs))) group.begin(startMs);
       isBusy |= group.turn(!isEnding);
     }
     if (isIdle == isBusy) reportSoon();
@@ -206,10 +216,12 @@ final class Worker {
 
   private void beginPhase(JsonNode message) throws IOException {
     phase = message.get("phase").asText();
+    phaseAtMs = Link.nowMs();
     phaseError = null;
     Elements.TABLES.clear();
     boolean isSetup = phase.equals("setup");
     if (!isSetup) setupData.apply(message.get("data").asText(null));
+    if (!isSetup) shared.begin(!script.tearsDownAfterStop);
     List<Group> groups = isSetup ? script.setup : script.teardown;
     if (script.isSerial) groups.forEach(group -> steps.add(List.of(group)));
     else steps.add(groups);
@@ -218,6 +230,11 @@ final class Worker {
   }
 
   private void turnPhase() throws IOException {
+    if (!steps.isEmpty() && !shared.isCurrentSince(phaseAtMs)) return;
+    if (shared.isStopped && !script.tearsDownAfterStop && !steps.isEmpty()) {
+      System.out.println("The test was stopped, and the plan runs no tearDown group after a shutdown.");
+      failPhase(null);
+    }
     boolean isBusy = false;
     for (Group group : steps.isEmpty() ? List.<Group>of() : steps.peek()) {
       if (!group.hasBegun()) group.begin(Link.nowMs());

@@ -1,0 +1,223 @@
+// Passes what threads change during the load on to the other agents: properties, `bsh.shared` and the thread count.
+//
+// Scripts change objects in place, so each round compares all values with those of the round before. It sends the
+// changes, and gets those of the others (agent/runs/shared-values.ts). The entries of a map are values of their own.
+
+package loadswarm;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.*;
+import java.util.*;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.commons.lang3.reflect.FieldUtils;
+import org.apache.jmeter.threads.JMeterContextService;
+
+final class SharedValues {
+  /** Rounds are further apart if the values are many, so that comparing them takes at most a twentieth of a core. */
+  private static final int PAUSE_PER_SCAN = 20;
+  /** All values must fit into one call between agents. */
+  private static final int MAX_MIB = 8;
+  /** The run is aborted if an agent that may send load has had no exchange for this long. */
+  private static final int MAX_APART_MS = 60_000;
+  /** Each process sends its count of threads at least every second. One that is this old is of a lost process. */
+  private static final int MAX_COUNT_AGE_MS = 5000;
+  private static final String STOPPED = "stopped";
+  private static final String THREADS = "threads ";
+
+  /** `entry` has the key within a map, and is empty for the value of the name itself. */
+  private record Place(int store, String name, List<Object> entry) {}
+
+  private record Seen(Object value, int hash) {}
+
+  private record MapOf(Class<?> kind) implements Serializable {}
+
+  /** The other processes run this many threads, which JMeter's own count includes. */
+  volatile int otherThreads;
+  /** True if the run was stopped before its end, on any agent. */
+  boolean isStopped;
+  private final SetupData data;
+  private final boolean isOn;
+  private final AtomicInteger allThreads;
+  private final Map<String, JsonNode> counts = new HashMap<>();
+  private final Map<String, Integer> lengths = new HashMap<>();
+  private Map<Place, Seen> known;
+  private boolean hasRounds;
+  private long length;
+  private long version;
+  private double clockMs;
+  private double scanMs;
+  private double sentAtMs;
+  private double nextAtMs = Double.NEGATIVE_INFINITY;
+  private double currentSinceMs = Double.NEGATIVE_INFINITY;
+  private double apartSinceMs;
+
+  SharedValues(SetupData data, boolean isOn) throws ReflectiveOperationException {
+    this.data = data;
+    this.isOn = isOn;
+    allThreads =
+        (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_ACTIVE_THREADS", true);
+  }
+
+  /** All agents have the present values already. A plan that shares none has rounds only to tell of a stop. */
+  void begin(boolean isAboutStop) {
+    if (known == null) known = scan();
+    hasRounds |= isOn || isAboutStop;
+    apartSinceMs = Link.nowMs();
+  }
+
+  /** Returns true if the others can have what was changed here until then, and their earlier changes are here. */
+  boolean isCurrentSince(double atMs) {
+    return !hasRounds || currentSinceMs >= atMs;
+  }
+
+  /** `runMs` is the time since the start of the run, by which the later of two changes wins. */
+  void turn(double runMs, boolean mayBeApart) throws IOException {
+    double nowMs = Link.nowMs();
+    if (mayBeApart || !hasRounds) apartSinceMs = nowMs;
+    if (nowMs > Math.max(apartSinceMs, currentSinceMs) + MAX_APART_MS)
+      throw refusal("the agents could not exchange the plan's properties");
+    if (!hasRounds || nowMs < nextAtMs) return;
+    Map<Place, Seen> now = scan();
+    if (now == null) return;
+    scanMs = Link.nowMs() - nowMs;
+    Map<Place, Seen> before = known == null ? now : known;
+    known = now;
+    Map<String, String> changes = changesSince(before, now);
+    if (isStopped) changes.put(STOPPED, "");
+    String count = Integer.toString(allThreads.get() - otherThreads);
+    JsonNode told = counts.get(THREADS + data.author);
+    if (told == null || !told.get(1).asText().equals(count) || runMs > told.get(2).asDouble() + 1000)
+      changes.put(THREADS + data.author, count);
+    clockMs = Math.max(runMs, clockMs + 0.001);
+    List<Object> values = new ArrayList<>();
+    changes.forEach((key, text) -> values.add(List.of(key, text, clockMs, data.author)));
+    sentAtMs = nowMs;
+    nextAtMs = Double.POSITIVE_INFINITY;
+    Link.send(Link.object("kind", "share", "after", version, "values", values));
+  }
+
+  /** Takes the response to a round. */
+  void take(JsonNode message) throws IOException {
+    version = message.get("version").asLong();
+    nextAtMs = Link.nowMs() + Math.max(message.get("pauseMs").asDouble(), PAUSE_PER_SCAN * scanMs);
+    isStopped |= message.get("isStopped").asBoolean();
+    Map<Place, Object> incoming = new LinkedHashMap<>();
+    for (JsonNode value : message.get("values")) {
+      String key = value.get(0).asText();
+      String text = value.get(1).asText();
+      int size = key.length() + text.length();
+      length += size - Objects.requireNonNullElse(lengths.put(key, size), 0);
+      clockMs = Math.max(clockMs, value.get(2).asDouble());
+      if (key.equals(STOPPED)) isStopped = true;
+      else if (key.startsWith(THREADS)) counts.put(key, value);
+      else if (!value.get(3).asText().equals(data.author)) {
+        Place place = placeOf(Link.JSON.readTree(key));
+        incoming.put(place, text.isEmpty() ? place : data.unpacked(place.name, Link.JSON.readTree(text)));
+      }
+    }
+    if (length > MAX_MIB << 20) throw refusal("the properties that the load sets exceed " + MAX_MIB + " MiB");
+    if (!incoming.isEmpty()) apply(incoming);
+    counts.values().removeIf(count -> count.get(2).asDouble() < clockMs - MAX_COUNT_AGE_MS);
+    int others = counts.values().stream().filter(count -> !count.get(3).asText().equals(data.author))
+        .mapToInt(count -> count.get(1).asInt()).sum();
+    allThreads.addAndGet(others - otherThreads);
+    otherThreads = others;
+    if (message.get("isCurrent").asBoolean()) currentSinceMs = sentAtMs;
+  }
+
+  /** Returns null if a thread has changed a collection meanwhile. */
+  private Map<Place, Seen> scan() {
+    Map<Place, Seen> all = new LinkedHashMap<>();
+    try {
+      for (int store = 0; isOn && store < SetupData.SHARED_STORES; store++)
+        for (var named : data.stores.get(store).entrySet()) {
+          String name = named.getKey().toString();
+          all.put(new Place(store, name, List.of()), seen(named.getValue(), true));
+          if (named.getValue() instanceof Map<?, ?> map)
+            for (var entry : map.entrySet())
+              all.put(new Place(store, name, Collections.singletonList(entry.getKey())), seen(entry.getValue(), false));
+        }
+    } catch (ConcurrentModificationException busy) {
+      return null;
+    }
+    return all;
+  }
+
+  private static Seen seen(Object value, boolean isNamed) {
+    Object own = isNamed && value instanceof Map ? new MapOf(value.getClass()) : value;
+    return new Seen(own, Objects.hashCode(own));
+  }
+
+  /** An empty text stands for a value that was removed. */
+  private Map<String, String> changesSince(Map<Place, Seen> before, Map<Place, Seen> now) throws IOException {
+    Map<String, String> changes = new LinkedHashMap<>();
+    for (Place place : before.keySet()) if (!now.containsKey(place)) changes.put(keyOf(place), "");
+    for (var entry : now.entrySet()) {
+      Place place = entry.getKey();
+      Seen old = before.get(place);
+      Object value = entry.getValue().value;
+      if (old != null && old.hash == entry.getValue().hash && Objects.equals(old.value, value)) continue;
+      if (old != null && old.value == value && (value instanceof Collection || value instanceof Map))
+        throw refusal("threads change a collection in " + place.name + ", as they would a queue");
+      JsonNode packed = Link.JSON.valueToTree(data.packed(value));
+      if (!packed.has("flaw")) changes.put(keyOf(place), packed.toString());
+      else if (old == null) System.out.println("WARN " + place.name + " stays on this agent: " + packed.get("flaw"));
+    }
+    return changes;
+  }
+
+  /** A place whose value is the place itself is removed. Threads see a new map only when it has its entries. */
+  @SuppressWarnings("unchecked")
+  private void apply(Map<Place, Object> incoming) {
+    Map<Place, Object> named = new HashMap<>();
+    for (boolean isNamed : List.of(true, false))
+      incoming.forEach((place, value) -> {
+        if (place.entry.isEmpty() != isNamed) return;
+        Map<Object, Object> store = data.stores.get(place.store);
+        Object held = named.getOrDefault(new Place(place.store, place.name, List.of()), store.get(place.name));
+        if (!isNamed && !(held instanceof Map)) return;
+        Map<Object, Object> map = isNamed ? store : (Map<Object, Object>) held;
+        Object key = isNamed ? place.name : place.entry.get(0);
+        synchronized (map) {
+          // A change that a thread has made during the round is the later one.
+          if (map.containsKey(key) && !seen(map.get(key), isNamed).equals(known.get(place))) return;
+          if (value == place) map.remove(key);
+          else if (!(value instanceof MapOf of)) map.put(key, value);
+          else named.put(place, copyOf(held, of.kind));
+        }
+        if (value == place) known.remove(place);
+        else known.put(place, seen(named.getOrDefault(place, value), isNamed));
+      });
+    named.forEach((place, map) -> data.stores.get(place.store).put(place.name, map));
+  }
+
+  /** Threads may have kept a map, so it stays if it is of a kind that can be changed. */
+  @SuppressWarnings("unchecked")
+  private static Object copyOf(Object held, Class<?> kind) {
+    if (held instanceof HashMap || held instanceof java.util.concurrent.ConcurrentMap) return held;
+    Map<Object, Object> map;
+    try {
+      map = (Map<Object, Object>) kind.getConstructor().newInstance();
+    } catch (ReflectiveOperationException hidden) {
+      map = Collections.synchronizedMap(new LinkedHashMap<>());
+    }
+    if (held instanceof Map<?, ?> old) map.putAll(old);
+    return map;
+  }
+
+  private String keyOf(Place place) throws IOException {
+    List<Object> entry = place.entry.stream().map(data::packed).toList();
+    return Link.JSON.writeValueAsString(List.of(place.store, place.name, entry));
+  }
+
+  private Place placeOf(JsonNode key) {
+    List<Object> entry = new ArrayList<>();
+    for (JsonNode part : key.get(2)) entry.add(data.unpacked(key.get(1).asText(), part));
+    return new Place(key.get(0).asInt(), key.get(1).asText(), entry);
+  }
+
+  private Main.Refusal refusal(String why) {
+    hasRounds = false;
+    return new Main.Refusal(why + "; run the plan on one agent, or let each have its own with --per-process-locks");
+  }
+}
