@@ -14,7 +14,7 @@ const TEST =
 
 /** Matches the name and the start of a test that the agent cannot run. The agent says what to do with it. */
 const OF_OTHER_TOOL =
-  /^.*\.(har|jmx|scala|postman_collection\.json)\n|io\.gatling|@gatling\.io|"_postman_id"|\napiVersion:/i;
+  /^.*\.(har|scala|postman_collection\.json)\n|<\w+TestPlan\b|io\.gatling|@gatling\.io|"_postman_id"|\napiVersion:/i;
 
 export const EXAMPLES = {
   "plan.yaml": `name: my-test
