@@ -4,9 +4,9 @@
 import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
 
-const WIDTH = 760;
+const WIDTH = 790;
 const LEFT = 100;
-const RIGHT = 120;
+const RIGHT = 150;
 const BAR = 18;
 const GAP = 5;
 const TITLE = 34;

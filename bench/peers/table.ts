@@ -64,45 +64,18 @@ export function documentOf(comparison: Comparison): string {
 `;
 }
 
+/** The page has fewer columns than the terminal, so that its tables fit a laptop's screen. */
 function section(comparison: Comparison, workload: Workload): string {
   const figures = figuresOf(comparison, workload);
-  const paced = workload === "open";
-  const head = [
-    "",
-    "requests/CPU-s",
-    "ours is",
-    "range",
-    "after start-up",
-    "ours is",
-    "user µs",
-    "system µs",
-    "requests/s",
-    "memory",
-  ];
+  const header = ["Tool", "Requests/CPU-s", "Our ratio", "Range", "After start-up", "Memory"];
   const rows = figures.map((figure) => {
-    const [tool, perCpu, ours, range, , steady, steadyOurs, user, system, perSecond, memory, late, variation] = cells(
-      workload,
-      figure,
-    );
-    return [
-      tool,
-      perCpu,
-      ours,
-      range!.replace(/[()]/g, ""),
-      steady,
-      steadyOurs,
-      user,
-      system,
-      perSecond,
-      `${memory} MB`,
-      ...(paced ? [late, variation] : []),
-    ];
+    const [tool, perCpu, ours, range, , steady] = cells(workload, figure);
+    return [tool, perCpu, ours, range!.replace(/[()]/g, ""), steady, `${whole(figure.peakMB)} MB`];
   });
-  const header = paced ? [...head, "late p50 / p99", "CV"] : head;
   const lines = [header, header.map((_, i) => (i === 0 ? "---" : "---:")), ...rows].map(
     (row) => `| ${row.join(" | ")} |`,
   );
-  return `### ${DESCRIPTIONS[workload].title}\n\n${lines.join("\n")}\n${noteOf(comparison, workload)}`;
+  return `### ${DESCRIPTIONS[workload].title}\n\n${lines.join("\n")}\n${noteOf(comparison, workload, figures)}`;
 }
 
 /** Returns our goal against a tool, and whether it was reached. */
@@ -113,12 +86,16 @@ function goal(workload: Workload, { tool, ratio }: Figure): string {
 }
 
 /** Notes the rate that each tool was given and the work that it leaves out, since not every tool can do everything. */
-function noteOf({ tools }: Comparison, workload: Workload): string {
+function noteOf({ tools }: Comparison, workload: Workload, figures: readonly Figure[]): string {
   const rates = tools.flatMap(({ name, rate }) => (workload === "open" && rate ? `${name} ${whole(rate)}` : []));
   const less = tools.flatMap(({ name, without }) => (without[workload] ? `${name}: ${without[workload]}` : []));
+  const late = figures.flatMap(({ tool, pacing }) =>
+    pacing === null ? [] : `${tool} ${pacing.p50Ms.toFixed(1)} and ${pacing.p99Ms.toFixed(1)} ms`,
+  );
   const sentences = [
     rates.length > 0 ? `The tools were asked for these rates per second: ${rates.join(", ")}.` : [],
     less.length > 0 ? `Some tools do less work than loadswarm here (${less.join("; ")}).` : [],
+    late.length > 0 ? `By nginx's log, the median and p99 lag behind an even schedule were: ${late.join(", ")}.` : [],
   ].flat();
   return sentences.length === 0 ? "" : `\n${sentences.join(" ")}\n`;
 }

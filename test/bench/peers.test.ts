@@ -85,7 +85,7 @@ describe("a comparison", () => {
     const page = documentOf(comparison);
     for (const output of [
       "2026-01-02",
-      "| wrk | 50 | 0.90x | 0.90x–0.90x | 50 | 1.80x | 5000.0 | 15000.0 |",
+      "| wrk | 50 | 0.90x | 0.90x–0.90x | 50 | 100 MB |",
       "oha",
       "wrk 4.1.0",
       "wrk: closed loop",
