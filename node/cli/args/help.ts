@@ -8,7 +8,7 @@ import type { CommandSpec } from "./options.ts";
 
 const EXAMPLES = [
   ["loadswarm run http://localhost:8080/ --rate 50 -d 30s", "Load one URL with 50 requests per second."],
-  ["loadswarm k6 run script.js", "Put loadswarm in front of your k6, locust, artillery or jmeter command."],
+  ["loadswarm k6 run script.js", "Put loadswarm in front of your own tool's command (see the first group)."],
   ["loadswarm up k8s://load --image IMAGE --allow-target shop.example.com", "Start a swarm of agents in Kubernetes."],
   ["loadswarm k6 run script.js --to k8s://load", "Add --to, and the same test runs on that swarm."],
 ] as const;
