@@ -34,13 +34,9 @@ const UPDATES: readonly (readonly [RegExp, string])[] = [
   [/\bsynchronized\b/, "takes a lock"],
   [/\bprops\.(compute\w*|merge|putIfAbsent)\b/, "updates a property in one step"],
   [/\$\{__setProperty\([^,]*,\s*\$\{__(int|long)Sum\(\$\{__(P|property)\(/, "counts in a property"],
-  [new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=)`), "counts in a property"],
-  [
-    new RegExp(String.raw`${READ_THEN}(\.(add|addAll|poll|pop|push|offer)\(|<<)`),
-    "changes a list that all threads share",
-  ],
+  [new RegExp(String.raw`${READ_THEN}(\.(add|addAll|poll|pop|push|offer)\(|<<)`), "changes a shared list"],
 ];
-const INCREMENT = new RegExp(String.raw`${READ_THEN}[-+]\s*1L?\b`);
+const INCREMENT = new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=|[-+]\s*1L?\b)`);
 
 /** A setUp group may put one of these into a property, and each agent then gets a copy of it. */
 const CONCURRENT =

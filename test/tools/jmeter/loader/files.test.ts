@@ -79,6 +79,7 @@ it("values that are set are shared, and code that builds on the previous value i
   };
   const cases = {
     'vars.put("n", "" + (n + 1))': "local",
+    'def url = props.get("base")\nurl += "/a"': "shared",
     "${__setProperty(token,${token})}": "shared",
     'if (props.get("token") == null) props.put("token", vars.get("token"))': "shared",
     "Map map = bsh.shared.map;\nmap.put(a, b);\nbsh.shared.map = map;": "shared",
@@ -86,8 +87,8 @@ it("values that are set are shared, and code that builds on the previous value i
     'props.put("n", (props.get("n") as int) + 1)': "counts in a property",
     'int n = props.get("n");\nn++;\nprops.put("n", n);': "counts in a property",
     "${__setProperty(n,${__intSum(${__P(n)},1)})}": "counts in a property",
-    'def ids = props.get("ids")\nids << id': "changes a list that all threads share",
-    "bsh.shared.ids.add(id);": "changes a list that all threads share",
+    'def ids = props.get("ids")\nids << id': "changes a shared list",
+    "bsh.shared.ids.add(id);": "changes a shared list",
     'synchronized (props) { props.put("a", "b") }': "takes a lock",
   };
   assert.deepEqual(Object.fromEntries(Object.keys(cases).map((code) => [code, judged(code)])), cases);
