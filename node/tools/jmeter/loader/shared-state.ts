@@ -27,7 +27,7 @@ const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
 /** Matches the reading of such a value, directly or into a variable that is used later. */
 const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
 const WRITE =
-  /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*[-+=](?![=~])/;
+  /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*([-+]?=(?![=~])|\+\+|--)/;
 
 /** Values take a moment to reach other agents, so code that builds on the previous value would lose changes. */
 const UPDATES: readonly (readonly [RegExp, string])[] = [
