@@ -1,5 +1,5 @@
 // Measures in simulated time how long a large swarm takes to produce a summary. The production code gathers results
-// over links with 1 to 7 ms of latency.
+// over links with 1 to 7 ms of latency. It also measures what following a run costs, by the number of its series.
 
 import { Slowdown } from "../node/core/agreement/failure-detector/slowdown.ts";
 import { Members } from "../node/core/membership/members.ts";
@@ -11,10 +11,13 @@ import type { Summary } from "../node/core/summary-type.ts";
 import { Chain } from "../node/core/view/chain.ts";
 import { AgreedView } from "../node/core/view/view.ts";
 import { emptyTotals } from "../node/metrics/merge.ts";
+import { packed } from "../node/metrics/packed-sketch.ts";
 import type { Snapshot } from "../node/metrics/results.ts";
-import { REQUESTS } from "../node/metrics/series/series.ts";
+import { sortSeries, union } from "../node/metrics/series/merge.ts";
+import { REQUESTS, type Series } from "../node/metrics/series/series.ts";
 import { Sketch } from "../node/metrics/sketch.ts";
 import type { Plan } from "../node/plan/types.ts";
+import { decodeFrame, encodeFrame } from "../node/wire/codec.ts";
 import { aliveMember } from "./member.ts";
 
 const STARTED_MS = 1_700_000_000_000;
@@ -50,6 +53,34 @@ export function measureGather(agents: number, crashedEvery: number): GatherCost 
   return { simulatedMs, cpuMs: (user + system) / 1000, frames: swarm.frames, reported: summary.agents.reported };
 }
 
+export interface FollowingCost {
+  /** These are for one agent and one second. */
+  readonly cpuMs: number;
+  readonly sentBytes: number;
+}
+
+/**
+ * Measures the reports, replicas and gathers of three agents that each hold `held` series and add ten a second, with
+ * the encoding of their frames. A follower asks for a summary every second, and for new tables only if `withTables`.
+ */
+export function measureFollowing(held: number, withTables: boolean): FollowingCost {
+  const [agents, seconds] = [3, withTables ? 5 : 40];
+  const swarm = new Swarm(agents, true);
+  const second = (urls: number): void => {
+    swarm.addUrls(urls);
+    swarm.ask(withTables ? undefined : Number.POSITIVE_INFINITY);
+  };
+  second(held);
+  // The replicas need the budget of some seconds for the first report.
+  for (let i = 0; i < 30; i++) swarm.addUrls(0);
+  second(0);
+  swarm.sentBytes = 0;
+  const cpu = process.cpuUsage();
+  for (let i = 0; i < seconds; i++) second(10);
+  const { user, system } = process.cpuUsage(cpu);
+  return { cpuMs: (user + system) / 1000 / agents / seconds, sentBytes: swarm.sentBytes / agents / seconds };
+}
+
 class Swarm {
   readonly #nodes = new Map<string, Node>();
   readonly #view: AgreedView;
@@ -58,9 +89,14 @@ class Swarm {
   readonly #due = new Map<number, (() => void)[]>();
   #summary: Summary | null = null;
   #nowMs = STARTED_MS + 1000 * SECONDS + 10_000;
+  readonly #encodes: boolean;
+  readonly #urls = new Map<string, readonly Series[]>();
+  #sequence = 0;
   frames = 0;
+  sentBytes = 0;
 
-  constructor(agents: number) {
+  constructor(agents: number, encodes = false) {
+    this.#encodes = encodes;
     const ids = Array.from({ length: agents }, (_, i) => `agent-${String(i).padStart(5, "0")}`);
     const member = (id: string) => ({ id, incarnation: 1, weight: 1, fromWindow: 0 });
     this.#view = AgreedView.of({ number: 1, fromWindow: 0, members: ids.map(member) });
@@ -101,6 +137,20 @@ class Swarm {
     this.frames = 0;
   }
 
+  /** Lets a second pass, in which every agent reports this many new URLs. */
+  addUrls(count: number): void {
+    const untilMs = this.#nowMs + 1000;
+    const stamp = { sequence: ++this.#sequence, atMs: this.#nowMs, done: false, points: [] };
+    for (const node of this.#nodes.values()) {
+      const series = union(this.#urls.get(node.id) ?? [], sortSeries(Array.from({ length: count }, urlSeries)));
+      this.#urls.set(node.id, series);
+      node.results.own({ run: RUN_ID, member: node.id, ...stamp, totals: { ...emptyTotals(1), series } });
+      this.#deliver(node);
+    }
+    this.#passUntil(() => this.#nowMs >= untilMs);
+    this.#nowMs = untilMs;
+  }
+
   crash(every: number): void {
     [...this.#nodes.values()].forEach((node, index) => {
       node.isUp = index % every !== every - 1;
@@ -116,10 +166,11 @@ class Swarm {
     this.frames = 0;
   }
 
-  ask(): { readonly simulatedMs: number; readonly summary: Summary } {
+  ask(tablesAtMs?: number): { readonly simulatedMs: number; readonly summary: Summary } {
     const [asker] = this.#nodes.values();
     const fromMs = this.#nowMs;
-    asker!.results.gather(this.#run, true, this.#nowMs);
+    this.#summary = null;
+    asker!.results.gather(this.#run, true, this.#nowMs, tablesAtMs);
     this.#deliver(asker!);
     this.#passUntil(() => this.#summary !== null);
     return { simulatedMs: this.#nowMs - fromMs, summary: this.#summary! };
@@ -133,7 +184,10 @@ class Swarm {
     for (const effect of node.out.take()) {
       if (effect.kind !== "send") continue;
       this.frames++;
-      const { to, frame } = effect;
+      const { to } = effect;
+      const bytes = this.#encodes ? encodeFrame(effect.frame) : null;
+      const frame = bytes === null ? effect.frame : decodeFrame(bytes);
+      this.sentBytes += bytes?.length ?? 0;
       const latencyMs = LATENCY_MS.min + (this.frames % (LATENCY_MS.max - LATENCY_MS.min + 1));
       const other = this.#nodes.get(to)!;
       if (other.isUp) this.#at(latencyMs, other, () => other.results.hear(node.id, frame, this.#nowMs));
@@ -181,6 +235,19 @@ function snapshotOf(member: string): Snapshot {
   const tags = [{ name: "name", value: "hit", isReserved: true }];
   const totals = { ...emptyTotals(1), series: [{ metric: REQUESTS, tags, value }] };
   return { run: RUN_ID, member, sequence: 1, atMs: STARTED_MS + 1000 * SECONDS, done: true, totals, points };
+}
+
+function urlSeries(): Series {
+  const sketch = Sketch.create();
+  sketch.record(1 + 20 * Math.random());
+  const duration = packed(sketch.extract());
+  const sizes = { count: 1, unanswered: 0, bytesSent: 90, bytesReceived: 160 };
+  const tags = [{ name: "name", value: `http://target/item/${Math.random()}`, isReserved: false }];
+  return {
+    metric: REQUESTS,
+    tags,
+    value: { type: "requests", ...sizes, duration, latency: duration, waiting: duration },
+  };
 }
 
 const RUN_ID = "bench";

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { newOperator } from "../../node/wire/permit.ts";
 import { AgentProcess, API_PORT } from "../../test/chaos/agent-process.ts";
 import { sameTime } from "../../test/support/dilation.ts";
 import type { Host, Netns } from "../../test/support/netns.ts";
@@ -22,11 +23,26 @@ export class Fleet {
   readonly perProcess: number;
   readonly #net: Netns;
   readonly #folder: string;
+  /** These variables let agents run scripts that the commands have signed. */
+  readonly #scriptVariables: readonly string[] = [];
   #started = 0;
 
   /** The key and the agents' logs are written to `folder`. */
-  constructor(net: Netns, folder: string, perProcess: number) {
-    install(perProcess > 1 ? allowSeveralCommands : undefined);
+  constructor(net: Netns, folder: string, perProcess: number, runsScripts: boolean) {
+    install((root) => {
+      if (perProcess > 1) allowSeveralCommands(root);
+      if (runsScripts) slowDownSandboxes(root);
+    });
+    if (runsScripts) {
+      const { pem, operator } = newOperator();
+      const keyFile = join(folder, "operator.key");
+      writeFileSync(keyFile, pem, { mode: 0o600 });
+      this.#scriptVariables = [
+        "LOADSWARM_ALLOW_SCRIPTS=true",
+        `LOADSWARM_OPERATORS=${operator}`,
+        `LOADSWARM_OPERATOR_KEY=${keyFile}`,
+      ];
+    }
     this.perProcess = perProcess;
     this.#net = net;
     this.#folder = folder;
@@ -73,17 +89,29 @@ export class Fleet {
 
   /** Runs a command on a host, where it finds that host's agent. */
   command(host: Host, args: readonly string[], output: number | "ignore"): ChildProcess {
-    const [program, ...first] = installedCommand();
+    const [program, ...first] = this.#program();
     const env = { PATH: process.env["PATH"], ...sameTime() };
     return this.#net.spawn(host, program, [...first, ...args], { env, stdio: ["ignore", output, output] });
+  }
+
+  #program(): [string, ...string[]] {
+    return ["env", ...this.#scriptVariables, ...installedCommand()];
   }
 
   #start(host: Host, seeds: readonly Host[], perProcess: number): Promise<AgentProcess> {
     const name = `agent-${this.#net.hosts.indexOf(host) + 1}`;
     const [keyFile, logFile] = [join(this.#folder, "swarm.key"), join(this.#folder, `${name}.log`)];
     const options = { name, host, join: seeds, keyFile, target: this.#net.outside, logFile, perProcess };
-    return AgentProcess.start(this.#net, { ...options, command: installedCommand(), readyMs: FORMING_MS });
+    return AgentProcess.start(this.#net, { ...options, command: this.#program(), readyMs: FORMING_MS });
   }
+}
+
+/** Lets the sandboxes of an installed copy inherit the variables of faketime. */
+function slowDownSandboxes(root: string): void {
+  const file = join(root, "node", "engine", "sandbox", "restrictions.ts");
+  const [code, one] = [readFileSync(file, "utf8"), " UV_THREADPOOL_SIZE"];
+  if (!code.includes(one)) throw new Error(`the sandbox no longer inherits${one}`);
+  writeFileSync(file, code.replace(one, [one, ...Object.keys(sameTime())].join(" ")));
 }
 
 /** Changes the entry point of an installed copy, so that it runs commands that are joined by `--and` side by side. */

@@ -16,6 +16,7 @@ export interface Options {
   readonly perProcess: number;
   readonly delay: number;
   readonly files: boolean;
+  readonly script: boolean;
   readonly slower: number;
   readonly logs: string | undefined;
 }
@@ -36,7 +37,12 @@ export function optionsOf(args: string[]): Options {
   };
   const { values } = parseArgs({
     args,
-    options: { ...numbers, logs: text, files: { type: "boolean", default: false } },
+    options: {
+      ...numbers,
+      logs: text,
+      files: { type: "boolean", default: false },
+      script: { type: "boolean", default: false },
+    },
   });
   const whole = (name: keyof typeof numbers, usual: number, min: number): number => {
     const value = Number(values[name] ?? usual);
@@ -50,6 +56,8 @@ export function optionsOf(args: string[]): Options {
     throw new Error(
       "--agents, --first, --kill and --join must be multiples of --per-process, with at least two processes",
     );
+  if (values.script && (values.files || values.delay !== undefined))
+    throw new Error("--files and --delay change the plan, so they cannot be combined with --script");
   if (2 * kill >= agents) throw new Error("--kill must leave more than half of the agents, or they have no quorum");
   return {
     agents,
@@ -62,6 +70,7 @@ export function optionsOf(args: string[]): Options {
     perProcess,
     delay: whole("delay", 0, 0),
     files: values.files,
+    script: values.script,
     slower: whole("slower", 1, 1),
     logs: values.logs,
   };

@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { NginxTarget } from "../../test/chaos/nginx-log.ts";
@@ -24,6 +24,8 @@ const TABLE_ROWS = 40_000;
 /** The command that follows the run is killed if it has not ended this long after the run should have. */
 const OVERDUE_MS = 120_000;
 const POLL_MS = 250;
+/** A script does not know the id of its run, so it sends this in its place. */
+const SCRIPT_RUN = "script";
 
 export async function run(args: string[]): Promise<boolean> {
   const options = optionsOf(args);
@@ -36,12 +38,12 @@ export async function run(args: string[]): Promise<boolean> {
   const net = new Netns((options.agents + options.join) / options.perProcess, slower());
   const target = await NginxTarget.start(net.outside);
   try {
-    const fleet = new Fleet(net, folder, options.perProcess);
+    const fleet = new Fleet(net, folder, options.perProcess, options.script);
     await fleet.fillCompileCache(writePlan(folder, target, { ...options, delay: 0 }));
-    writePlan(folder, target, options);
+    const planFile = writePlan(folder, target, options);
     target.clearLog();
     await form(fleet, options);
-    return await load(fleet, target, folder, options);
+    return await load(fleet, target, planFile, options);
   } finally {
     await target.stop();
     net.close();
@@ -57,7 +59,27 @@ function secondsSince(sinceMs: number): string {
   return `${((Date.now() - sinceMs) / 1000).toFixed(1)} s`;
 }
 
-function writePlan(folder: string, target: NginxTarget, { rate, seconds, files, delay }: Options): string {
+/** The script has no name tag, so each of its requests is a new series. */
+function writeScript(folder: string, target: NginxTarget, { rate, seconds, agents }: Options): string {
+  const hits = { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, preAllocatedVUs: 5 * agents };
+  const options = {
+    scenarios: { hits },
+    thresholds: { http_req_failed: [{ threshold: "rate<0.5", abortOnFail: true }] },
+  };
+  const lines = [
+    'import execution from "k6/execution";',
+    'import http from "k6/http";',
+    `export const options = ${JSON.stringify(options)};`,
+    `export default () => http.get("${target.url}/hit?run=${SCRIPT_RUN}&k=" + execution.scenario.iterationInTest);`,
+  ];
+  const file = join(folder, "script.js");
+  writeFileSync(file, lines.join("\n"));
+  return file;
+}
+
+function writePlan(folder: string, target: NginxTarget, options: Options): string {
+  if (options.script) return writeScript(folder, target, options);
+  const { rate, seconds, files, delay } = options;
   const rows = Array.from({ length: TABLE_ROWS }, (_, row) => `customer-${row}@example.com`);
   if (files) writeFileSync(join(folder, "customers.csv"), `email\n${rows.join("\n")}\n`);
   const step = { get: NginxTarget.path, name: "hit", ...(files ? { headers: { "x-customer": "{{ email }}" } } : {}) };
@@ -90,10 +112,11 @@ async function form(fleet: Fleet, { agents, first, idle, slower, perProcess }: O
 }
 
 /** Publishes the plan with a command that follows the run, injects the faults, and returns true if the run passes. */
-async function load(fleet: Fleet, target: NginxTarget, folder: string, options: Options): Promise<boolean> {
+async function load(fleet: Fleet, target: NginxTarget, planFile: string, options: Options): Promise<boolean> {
+  const folder = dirname(planFile);
   const summaryFile = join(folder, "summary.json");
   rmSync(summaryFile, { force: true });
-  const args = ["publish", join(folder, "plan.json"), "--json", summaryFile];
+  const args = ["publish", planFile, "--json", summaryFile];
   const publishedAtMs = Date.now();
   const command = fleet.command(fleet.processes[0]!.host, args, openSync(join(folder, "publish.log"), "w"));
   const exited = once(command, "exit");
@@ -110,7 +133,11 @@ async function load(fleet: Fleet, target: NginxTarget, folder: string, options: 
     "publish",
     [`exit code ${code}, ${secondsSince(endMs)} after the planned end`, ...(summary.outcome?.reasons ?? [])].join("\n"),
   );
-  const { lines, faults } = judge(target.hits(summary.run), summary, { ...options, publishedAtMs, killedAtMs });
+  const { lines, faults } = judge(target.hits(options.script ? SCRIPT_RUN : summary.run), summary, {
+    ...options,
+    publishedAtMs,
+    killedAtMs,
+  });
   for (const [label, text] of lines) print(label, text);
   const failures = [...faults, ...(summary.agents.lost > options.kill ? ["a living agent was declared lost"] : [])];
   print("verdict", failures.length === 0 ? "passed" : `failed: ${failures.join("; ")}`);

@@ -27,6 +27,7 @@ import { notRunnable } from "../plan/runnable.ts";
 import { factorFor, type Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { BlobRef, Plan } from "../plan/types.ts";
+import { withoutTables } from "../summary/live-tables.ts";
 import { withOutcome } from "../summary/verdict.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
@@ -401,15 +402,18 @@ export class Agent {
     return (await this.support()).setupResults.read(run);
   }
 
-  /** Returns the summary of a run, which is gathered from the whole swarm or read from its history. Throws RUN_UNKNOWN. */
-  async summary(run: string): Promise<Summary> {
-    return withOutcome(await this.#bestSummary(run));
+  /**
+   * Returns the summary of a run, which is gathered from the whole swarm or read from its history. A live one may lack
+   * its tables if the caller has those from `tablesAtSeconds`. Throws RUN_UNKNOWN.
+   */
+  async summary(run: string, tablesAtSeconds?: number): Promise<Summary> {
+    return withOutcome(await this.#bestSummary(run, tablesAtSeconds));
   }
 
-  async #bestSummary(run: string): Promise<Summary> {
+  async #bestSummary(run: string, tablesAtSeconds?: number): Promise<Summary> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) return (await this.#stored(run)).summary;
-    const summary = await this.#gather(run).catch(async (error: unknown) => {
+    const summary = await this.#gather(run, tablesAtSeconds).catch(async (error: unknown) => {
       // An agent can know a run of a lineage that has ended, without any of its results.
       const stored = await this.#history?.readOf(record);
       if (!stored) throw error;
@@ -449,13 +453,15 @@ export class Agent {
     }));
   }
 
-  async #gather(run: string): Promise<Summary> {
-    const reply = await this.#shell.request({ kind: "summarise", run });
+  async #gather(run: string, tablesAtSeconds?: number): Promise<Summary> {
+    const tables = tablesAtSeconds !== undefined && { tablesAtMs: 1000 * tablesAtSeconds };
+    const reply = await this.#shell.request({ kind: "summarise", run, ...tables });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
-    const { summary } = reply;
+    const isLive = reply.summary.state === "scheduled" || reply.summary.state === "running";
+    if (reply.isFolded && !isLive) return this.#gather(run);
+    const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // The summary of a run that has ended must be the same on every agent, so it says nothing about this one.
-    const isLive = summary.state === "scheduled" || summary.state === "running";
     return isLive && !this.hasQuorum() ? { ...summary, noQuorum: true } : summary;
   }
 
@@ -680,7 +686,7 @@ export class Agent {
       network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
       record: (run) => this.#shell.machine.runs.get(run) ?? null,
-      summary: (run) => this.#gather(run),
+      summary: (run, tablesAtSeconds) => this.#gather(run, tablesAtSeconds),
       sandboxUsage: () => this.#engine.sandboxUsage(),
       openCounts: () => this.#engine.openCounts(),
       dropped: () => this.#shell.machine.dropped,

@@ -48,6 +48,13 @@ function originsOf(header: string | null): string[] {
   throw usageError(message, "separate them with spaces");
 }
 
+const TABLES_AT = "The second of the run from which the client has tables. While they are recent, the summary has none";
+const SUMMARY_SCHEMA = {
+  summary: "Get a run's live or final summary, gathered from the whole swarm",
+  params: RUN_PARAMS,
+  querystring: { type: "object", properties: { tablesAt: { type: "number", minimum: 0, description: TABLES_AT } } },
+};
+
 export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl: string | null): void {
   server.post(
     "/api/v1/runs",
@@ -75,10 +82,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     },
   );
 
-  server.get<{ Params: { run: string } }>(
+  server.get<{ Params: { run: string }; Querystring: { tablesAt?: number } }>(
     "/api/v1/runs/:run",
-    { schema: { summary: "Get a run's live or final summary, gathered from the whole swarm", params: RUN_PARAMS } },
-    async (request) => agent().summary(request.params.run),
+    { schema: SUMMARY_SCHEMA },
+    async ({ params, query }) => agent().summary(params.run, query.tablesAt),
   );
 
   againRoute(server, agent);

@@ -185,8 +185,10 @@ export const VERSION_HINT = "Check that the URL points to an agent of the same v
 export async function fetchSummary(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   run: string,
+  tablesAtSeconds?: number,
 ): Promise<Summary> {
-  const json = await caller({ method: "GET", path: runPath(run), isGathered: true });
+  const query = tablesAtSeconds === undefined ? "" : `?tablesAt=${tablesAtSeconds}`;
+  const json = await caller({ method: "GET", path: runPath(run) + query, isGathered: true });
   if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
   throw new LoadswarmError(
     "UNREACHABLE",

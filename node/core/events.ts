@@ -112,7 +112,8 @@ export type In =
       readonly factor: number;
       readonly ramp?: Omit<Ramp, "from"> | undefined;
     }
-  | { readonly kind: "summarise"; readonly token: number; readonly run: RunId }
+  /** A client that has the tables of an earlier summary says from when in the run, and may then get a folded one. */
+  | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
   /** Answers a `prepare` effect. The refusal is null if this agent is ready, and otherwise says why it is not. */
@@ -141,7 +142,7 @@ export type Reply =
   | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
   /** This agent sees no majority of its swarm, so the majority would not receive the change or the new run. */
   | { readonly kind: "noQuorum" }
-  | { readonly kind: "summary"; readonly summary: Summary }
+  | { readonly kind: "summary"; readonly summary: Summary; readonly isFolded?: true }
   | { readonly kind: "unknownRun" }
   | { readonly kind: "tooManyRuns" }
   /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */

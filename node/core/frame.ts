@@ -226,6 +226,8 @@ export interface Query {
   readonly sinceMs?: number;
   /** The sender has the recent seconds of a long run before this one. */
   readonly fromSecond?: number;
+  /** The sender needs only totals and thresholds, so series may be folded (metrics/series/folding.ts). */
+  readonly isFolded?: boolean;
 }
 
 /** A part is the combined results of some members of a view. It includes each member's report at most once. */

@@ -551,6 +551,11 @@ export const TRANSFER_BURST_BYTES = 8_000_000;
  * their members count as missing. A decoded byte takes up to 16 bytes of memory.
  */
 export const MAX_TRANSFER_BYTES = 32_000_000;
+/**
+ * A follower of a run gets new tables after this long for each series that can be folded, and folded results in between.
+ * This bounds what tables cost per second. A shorter time makes them fresher, and costs every agent more.
+ */
+export const TABLES_PER_SERIES_MS = 10;
 /** A series takes at least 32 bytes of a transfer, so no complete report has more than this many. */
 export const MAX_HELD_SERIES = MAX_TRANSFER_BYTES / 32;
 /**

@@ -268,7 +268,7 @@ export class SwarmMachine {
       case "summarise": {
         const run = this.runs.get(input.run);
         if (run === undefined) return this.#out.reply(token, { kind: "unknownRun" });
-        this.#results.gather(run, true, this.#nowMs).tokens.push(token);
+        this.#results.gather(run, true, this.#nowMs, input.tablesAtMs).tokens.push(token);
       }
     }
   }
@@ -489,7 +489,8 @@ export class SwarmMachine {
       // yet.
       const isUnknown =
         run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
-      const reply = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
+      const folded = gathering.pendingQuery.params.isFolded && ({ isFolded: true } as const);
+      const reply = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary, ...folded } as const);
       for (const token of gathering.tokens) this.#out.reply(token, reply);
       // A partitioned minority may end a run only if it keeps generating the run's load (`onMinority: hold`).
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.hasQuorum(gathering);

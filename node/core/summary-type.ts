@@ -261,6 +261,8 @@ export interface Summary {
   refusals?: { agent: string; target: string }[];
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
   noQuorum?: true;
+  /** This is present if steps, groups and computed checks are left out or older than the rest. It says from when. */
+  tablesAtSeconds?: number;
   /** This is present if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;
   /**

@@ -11,8 +11,8 @@ const MAX_TIMEOUT_MS = 60_000;
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
-export function queryToWire({ scope, ...query }: Query): Loose {
-  return { ...query, scope: scope && scopeToWire(scope) };
+export function queryToWire({ scope, isFolded, ...query }: Query): Loose {
+  return { ...query, folded: isFolded || undefined, scope: scope && scopeToWire(scope) };
 }
 
 /** Decodes a query. One without a scope requests no series, so `fromPoint` and `sinceMs` are left absent. */
@@ -31,6 +31,7 @@ export function queryFromWire(wire: Loose): Query {
   query.sinceMs = number(wire, "sinceMs", 0, MAX_TIME_MS);
   const fromSecond = count(wire, "fromSecond");
   if (fromSecond > 0) query.fromSecond = fromSecond;
+  if (wire["folded"] === true) query.isFolded = true;
   return query;
 }
 

@@ -36,7 +36,9 @@ export class FakeAgent {
     this.#server = createServer(async (request, response) => {
       let body = "";
       for await (const chunk of request) body += String(chunk);
-      const { method = "", url = "", headers } = request;
+      const { method = "", headers } = request;
+      // Like an agent of the last release, this one always sends the tables.
+      const url = request.url!.replace(/\?tablesAt=.*/, "");
       this.received.push({ method, path: url, body, headers });
       if (this.silent) return;
       if (url === "/api/v1/runs/r1") await sleep(this.gatherMs);

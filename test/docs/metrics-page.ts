@@ -135,7 +135,8 @@ again. The summary has limits of its own, which are higher.
 
 - **Tags** add at most 400 series, and constant tags add none. Further values are counted together as \`__other__\`.
 - **Names** beyond the limit are counted together as \`__other__\` too, without their tags. So are custom metrics, as in
-  \`loadswarm_counter___other___total\`. Custom gauges that do not fit are omitted.
+  \`loadswarm_counter___other___total\`. Custom gauges that do not fit are omitted. A name or tag that is computed during the
+  run keeps at most its first 500 values.
 - A series keeps its place until its run ends, so no counter goes backwards and sums stay exact.
 - Above 500 agents, tags and the names of requests and checks are omitted (\`--metrics-detail\`).
 

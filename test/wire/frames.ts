@@ -251,6 +251,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
         timeoutMs: 680,
       },
       fromPoint: 2 ** 32 - 1,
+      isFolded: true,
       sinceMs: NOW,
     },
   },

@@ -12,6 +12,7 @@ import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
 import { totalsOf } from "../../metrics/catalogue/totals.ts";
+import { type Folding, foldingBeyond } from "../../metrics/series/folding.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { Sketch } from "../../metrics/sketch.ts";
@@ -51,7 +52,7 @@ export interface MetricsSources {
   /** Returns the record of a run, or null if this agent does not know the run. */
   record(run: string): RunRecord | null;
   /** Gathers the thresholds and per-step results of a run from the whole swarm. */
-  summary(run: string): Promise<SwarmResults>;
+  summary(run: string, tablesAtSeconds?: number): Promise<SwarmResults>;
 }
 
 /**
@@ -61,6 +62,12 @@ const FINISHED_MS = 60_000;
 
 /** An observation is exported until the next one is overdue by this long, which means that another agent scrapes. */
 const OBSERVATION_GRACE_MS = 5000;
+
+/**
+ * An export has no room for more values of one tag (cardinality.ts), so further ones are summed before each series is
+ * turned into readings. A higher limit makes every push of a run with many URLs cost more.
+ */
+const MAX_TAG_VALUES = 500;
 
 /** What setup and teardown of one run have recorded on this agent. */
 interface PhaseSeries {
@@ -81,6 +88,7 @@ export class AgentMetrics {
   readonly #observations = new Map<string, Observation>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
+  readonly #foldings = new Map<string, Folding>();
   /** Swarm events are counted by type. */
   readonly #events = new Map<string, number>();
   readonly #delivery = Sketch.create();
@@ -91,7 +99,7 @@ export class AgentMetrics {
   constructor(sources: MetricsSources) {
     this.#sources = sources;
     this.#startMs = sources.now();
-    this.#swarmMetrics = new SwarmMetrics(sources.self, this.#startMs, (run) => sources.summary(run));
+    this.#swarmMetrics = new SwarmMetrics(sources.self, this.#startMs, (...args) => sources.summary(...args));
   }
 
   event(event: SwarmEvent): void {
@@ -174,6 +182,7 @@ export class AgentMetrics {
     const measured = [...ended, ...running];
     const isMeasured = (run: string) => measured.some((one) => one.assignment.run === run);
     for (const run of this.#details.keys()) if (!isMeasured(run) && !this.#phases.has(run)) this.#details.delete(run);
+    for (const run of this.#foldings.keys()) if (!isMeasured(run)) this.#foldings.delete(run);
     const all = memberShares();
     const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
     const ofRuns = [
@@ -218,7 +227,8 @@ export class AgentMetrics {
     const { run, plan, startAtMs } = assignment;
     const names = { run, plan: plan.name, scenarios: plan.scenarios.map(({ name }) => name) };
     const phases = this.#phases.get(run);
-    const all = phases === undefined ? series : mergeSeries(series, phases.series);
+    const folded = this.#foldings.getOrInsertComputed(run, () => foldingBeyond(MAX_TAG_VALUES)).of(series);
+    const all = phases === undefined ? folded : mergeSeries(folded, phases.series);
     // The counters began with setup if it ran here. A later start time would look like a reset.
     const startMs = Math.min(startAtMs, phases?.startMs ?? startAtMs);
     return readingsOfRun(names, totals.scenarios, all, startMs, this.#detailOf(run, members));

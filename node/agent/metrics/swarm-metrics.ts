@@ -23,7 +23,12 @@ const REFRESH_PER_SERIES_MS = 2.5;
 /** Up to this many agents, a dashboard can afford to add up every agent's series by request. */
 export const MERGED_ABOVE_MEMBERS = 10;
 
-export type SwarmResults = Pick<Summary, "state" | "requests" | "thresholds" | "steps" | "delivery" | "metrics">;
+export type SwarmResults = Pick<
+  Summary,
+  "state" | "requests" | "thresholds" | "steps" | "delivery" | "metrics" | "tablesAtSeconds"
+>;
+
+type Summarise = (run: string, tablesAtSeconds?: number) => Promise<SwarmResults>;
 
 export interface ExportedRun extends Pick<Measured, "assignment" | "series"> {
   readonly isLean: boolean;
@@ -39,6 +44,7 @@ const QUANTILES = [
 
 interface CachedResults {
   atMs: number;
+  stepsAtMs: number;
   gathered: SwarmResults | null;
   /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
@@ -58,11 +64,11 @@ interface RunState {
 
 export class SwarmMetrics {
   readonly #self: string;
-  readonly #summary: (run: string) => Promise<SwarmResults>;
+  readonly #summary: Summarise;
   readonly #agentStartMs: number;
   readonly #runs = new Map<string, RunState>();
 
-  constructor(self: string, agentStartMs: number, summary: (run: string) => Promise<SwarmResults>) {
+  constructor(self: string, agentStartMs: number, summary: Summarise) {
     this.#self = self;
     this.#agentStartMs = agentStartMs;
     this.#summary = summary;
@@ -90,7 +96,10 @@ export class SwarmMetrics {
       const { gathered, counts, durations } = cached;
       const isFinal = gathered !== null && gathered.state !== "scheduled" && gathered.state !== "running";
       const waitMs = isUrgent || (hasEnded && !isFinal) ? 0 : REFRESH_PER_SERIES_MS * series.length;
-      if (nowMs >= startAtMs && nowMs - cached.atMs >= Math.max(REFRESH_MS, waitMs)) this.#refresh(run, cached, nowMs);
+      if (nowMs >= startAtMs && nowMs - cached.atMs >= Math.max(REFRESH_MS, waitMs)) {
+        const stepsAtMs = cached.stepsAtMs + REFRESH_PER_SERIES_MS * series.length;
+        this.#refresh(run, cached, (isLean || state.isLarge) && nowMs >= stepsAtMs, nowMs);
+      }
       if (gathered === null) return [];
       return [
         ...thresholdReadings(run, gathered, startAtMs),
@@ -108,11 +117,14 @@ export class SwarmMetrics {
     if (cached) cached.atMs = Number.NEGATIVE_INFINITY;
   }
 
-  #refresh(run: string, cached: CachedResults, nowMs: number): void {
+  #refresh(run: string, cached: CachedResults, needsSteps: boolean, nowMs: number): void {
     cached.atMs = nowMs;
-    this.#summary(run).then(
+    if (needsSteps) cached.stepsAtMs = nowMs;
+    // Tables from the far future are always recent enough, so the gather is folded.
+    this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
       (gathered) => {
-        cached.gathered = gathered;
+        const steps = gathered.tablesAtSeconds === undefined ? gathered.steps : (cached.gathered?.steps ?? {});
+        cached.gathered = { ...gathered, steps };
         addDurations(cached, durationsOf(gathered.requests));
       },
       // The query fails if the run is briefly unknown or this agent is leaving. The cached result stays until the next
@@ -124,7 +136,8 @@ export class SwarmMetrics {
 
 function nothingCached(hadOtherReporter: boolean): CachedResults {
   const highest = hadOtherReporter ? null : EMPTY_SKETCH;
-  return { atMs: Number.NEGATIVE_INFINITY, gathered: null, counts: new Map(), highest, durations: EMPTY_SKETCH };
+  const atMs = Number.NEGATIVE_INFINITY;
+  return { atMs, stepsAtMs: atMs, gathered: null, counts: new Map(), highest, durations: EMPTY_SKETCH };
 }
 
 function addDurations(cached: CachedResults, all: SketchData | undefined): void {

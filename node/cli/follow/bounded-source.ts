@@ -44,9 +44,9 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
 
   return {
     ...source,
-    async summary() {
+    async summary(tablesAtSeconds) {
       for (;;) {
-        const summary = await deadline.within(unlessSignalled(source.summary(), latest));
+        const summary = await deadline.within(unlessSignalled(source.summary(tablesAtSeconds), latest));
         isStopDue = summary === latest && hasSignal;
         if (isStopDue) return summary;
         deadline.heard(summary);

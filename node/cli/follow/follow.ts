@@ -8,6 +8,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { shrinkHeapRegularly } from "../../engine/threads/garbage.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
 import { asPartial, baselineCode, exitCode, hasEnded } from "../../summary/exit-code.ts";
+import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { withOutcome } from "../../summary/verdict.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
@@ -36,7 +37,8 @@ export interface RunSource {
   readonly plan?: string | undefined;
   /** A run in this process has none. */
   readonly address?: SwarmAddress;
-  summary(): Promise<Summary>;
+  /** A live summary may lack its tables if the caller says from when it has some. */
+  summary(tablesAtSeconds?: number): Promise<Summary>;
   /** Returns the lines that the run has logged after a position. */
   logs?(after: number): Promise<LogPage>;
   /** As in k6, the lines of `console.debug` are shown only on request. */
@@ -125,7 +127,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     let end: Summary | null;
     try {
       end = await untilEnded(
-        withLogsTo(options.onLog, source),
+        withLogsTo(options.onLog, companion?.update === undefined ? withOlderTables(source) : source),
         options.pollMs ?? POLL_MS,
         interrupts,
         progress,
@@ -253,6 +255,12 @@ async function untilEnded(
     progress.note(`exiting; run ${run} may still be running${why}`);
   } else progress.note(`detached; run ${run} continues; to follow it again: ${watchText(source)}`);
   return null;
+}
+
+/** The progress display shows no tables, so those of a large run are fetched only now and then, for a partial summary. */
+function withOlderTables(source: RunSource): RunSource {
+  let latest: Summary | null = null;
+  return { ...source, summary: async () => (latest = withTablesOf(latest, await source.summary(tablesAtOf(latest)))) };
 }
 
 function withLogsTo(onLog: FollowOptions["onLog"], source: RunSource): RunSource {

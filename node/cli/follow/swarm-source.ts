@@ -103,7 +103,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       return data === null ? null : JSON.stringify(data);
     },
     isOutOfReach: () => client.isOutOfReach,
-    summary: () => fetchSummary(caller, run),
+    summary: (tablesAtSeconds) => fetchSummary(caller, run, tablesAtSeconds),
     stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),
   };
 }

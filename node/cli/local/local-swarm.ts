@@ -60,7 +60,7 @@ export async function withLocalSwarm(
         undo();
         return {
           run,
-          summary: () => started.summary(run),
+          summary: (tablesAtSeconds) => started.summary(run, tablesAtSeconds),
           logs: async (after) => started.logs(run, after),
           showsDebug: ["debug", "trace"].includes(values["log-level"]),
           setupData: async () => started.setupData(run),

@@ -20,7 +20,7 @@ export interface RunningAgent {
   publish(text: string, file: string, blobs?: ReadonlyMap<string, Uint8Array>): Promise<string>;
   /** Publishes the plan once enough agents have joined. Aborting `signal` cancels the wait and rejects the promise. */
   publishAtStart(plan: PlanAtStart, signal: AbortSignal): Promise<unknown>;
-  summary(run: string): Promise<Summary>;
+  summary(run: string, tablesAtSeconds?: number): Promise<Summary>;
   logs(run: string, after: number): LogPage | Promise<LogPage>;
   setupData(run: string): Promise<string | null>;
   samples(run: string): SampleSource;
@@ -51,7 +51,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
       const { publishAtStart } = await import("../../agent/publish-at-start.ts");
       return publishAtStart(agent, plan, signal);
     },
-    summary: (run) => agent.summary(run),
+    summary: (run, tablesAtSeconds) => agent.summary(run, tablesAtSeconds),
     logs: (run, after) => agent.logs(run, after),
     setupData: (run) => agent.setupData(run),
     samples: (run) => ({ members: async () => agent.members(), read: (...which) => agent.samples.read(run, ...which) }),

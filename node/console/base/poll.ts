@@ -16,8 +16,16 @@ export interface Polled<T> {
   refresh(): void;
 }
 
-/** Polls `path` unless it is null or the tab is hidden. `isAtRest` tells a value that is not expected to change. */
-export function usePoll<T>(path: string | null, intervalMs: number, isAtRest?: (value: T) => boolean): Polled<T> {
+/**
+ * Polls `path` unless it is null or the tab is hidden. `isAtRest` tells a value that is not expected to change, and
+ * `queryAfter` returns the query of the request that follows a value.
+ */
+export function usePoll<T>(
+  path: string | null,
+  intervalMs: number,
+  isAtRest?: (value: T) => boolean,
+  queryAfter?: (value: T) => string,
+): Polled<T> {
   const [state, setState] = useState<Omit<Polled<T>, "refresh"> & { path?: string }>({ value: null, error: null });
   const refresh = useRef(() => {});
   useEffect(() => {
@@ -29,7 +37,7 @@ export function usePoll<T>(path: string | null, intervalMs: number, isAtRest?: (
       clearTimeout(timer);
       if (document.hidden && turn > 0) return;
       const own = ++turn;
-      const result = await fetchText(path).catch((error: ApiError) => error);
+      const result = await fetchText(path + ((value && queryAfter?.(value)) ?? "")).catch((error: ApiError) => error);
       if (own !== turn) return;
       let error = result instanceof ApiError ? result : null;
       try {

@@ -1,11 +1,13 @@
 // Shows one run: its state, controls, key figures and warnings, and a tab for each kind of detail.
 
 import type { VNode } from "preact";
+import { useMemo, useRef } from "preact/hooks";
 import type { Status } from "../../common/console-api.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded, isFailing } from "../../summary/exit-code.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
+import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
 import { subjectOf } from "../../summary/subject.ts";
 import { tilesOf } from "../../summary/tiles.ts";
@@ -27,8 +29,17 @@ import { Zones } from "./zones.tsx";
 
 /** `run` may differ from the id in the summary, because a stored run whose id was used again has a suffix. */
 export function Run({ run, tab = "charts", status }: { run: string; tab?: string | undefined; status: Status }) {
-  const { value: summary, error, refresh } = usePoll<Summary>(runPath(run), 1000, hasEnded);
-  const earlier = useEarlier(summary);
+  const { value, error, refresh } = usePoll<Summary>(
+    runPath(run),
+    1000,
+    hasEnded,
+    (one) => `?tablesAt=${tablesAtOf(one)}`,
+  );
+  // The rates by endpoint need tables and totals of the same instant.
+  const whole = useRef(value);
+  if (value?.tablesAtSeconds === undefined) whole.current = value;
+  const summary = useMemo(() => value && withTablesOf(whole.current, value), [value]);
+  const earlier = useEarlier(whole.current);
   useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
   if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
   const failed = (summary.failures ?? []).reduce((sum, { count }) => sum + count, 0);
@@ -37,7 +48,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
   const views: [name: string, view: VNode | undefined, alerts?: number][] = [
     ["Charts", <Charts summary={summary} />],
-    ["Statistics", <Statistics summary={summary} earlier={earlier} />],
+    ["Statistics", <Statistics summary={whole.current!} earlier={earlier} isOlder={whole.current !== value} />],
     ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Failures", <Failures summary={summary} />, failed],

@@ -8,7 +8,7 @@ import { duration, percent } from "../../summary/format.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
 import { currentOf } from "../../summary/timeline.ts";
 import { number } from "../../summary/words.ts";
-import { Bar, Empty } from "../base/parts.tsx";
+import { Bar, Empty, Notice } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";
 
 /** An endpoint's part of the current rate is its part of the requests within this time. */
@@ -55,7 +55,8 @@ function endpointsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
   }));
 }
 
-export function Statistics({ summary, earlier }: { summary: Summary; earlier: Summary | null }): VNode {
+export function Statistics(props: { summary: Summary; earlier: Summary | null; isOlder: boolean }): VNode {
+  const { summary, earlier, isOlder } = props;
   const rows = endpointsOf(summary, earlier);
   if (rows.length === 0) return <Empty>No request has been sent.</Empty>;
   const isLive = !hasEnded(summary);
@@ -74,6 +75,9 @@ export function Statistics({ summary, earlier }: { summary: Summary; earlier: Su
     failed === 0 ? null : <span class="bad">{`${number(failed)} (${percent(failed / requests)})`}</span>;
   return (
     <>
+      {isOlder && (
+        <Notice>{`This run has many series, so these figures are from second ${number(Math.floor(summary.durationSeconds))}.`}</Notice>
+      )}
       <Table<Endpoint>
         title="Endpoints"
         rows={rows}

@@ -71,7 +71,9 @@ export function Swarm(): VNode {
   const { value, error } = usePoll<Members>("members", 2000);
   const runs = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 3000).value?.runs;
   const running = runs?.find(({ state }) => state === "running");
-  const loads = usePoll<Summary>(running === undefined ? null : runPath(running.run), 2000).value?.members;
+  // Tables from the far future are never renewed, and this view needs none.
+  const loads = usePoll<Summary>(running === undefined ? null : `${runPath(running.run)}?tablesAt=1e9`, 2000).value
+    ?.members;
   useTitle("Swarm");
   // Thousands of squares are compared again only when the members or their loads have changed.
   const view = useMemo(() => {

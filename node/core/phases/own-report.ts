@@ -11,7 +11,7 @@ import {
   type Refusal,
   type Snapshot,
 } from "../../metrics/results.ts";
-import { mergeSeries } from "../../metrics/series/merge.ts";
+import { mergeSeries, positionOf, union } from "../../metrics/series/merge.ts";
 import {
   INTERNAL_PREFIX,
   REFUSED_HOSTS,
@@ -113,7 +113,7 @@ export class OwnReport {
       return point === undefined ? [] : [{ ...point, ...this.#added.get(index) }];
     });
     this.#changed.clear();
-    const series = this.#series.length === 0 ? (totals.series ?? []) : mergeSeries(totals.series ?? [], this.#series);
+    const series = this.#series.length === 0 ? (totals.series ?? []) : union(totals.series ?? [], this.#series);
     const hasSent = totals.scenarios.some(({ started }) => started > 0);
     const unready = this.#unready === null || hasSent ? [] : [{ member: this.#self, reason: this.#unready }];
     const refusals = mergeRefusals(totals.refusals ?? [], this.#refusedHosts(series));
@@ -128,8 +128,10 @@ export class OwnReport {
 
   /** Series are summed over all agents, so the agent that refused a host is noted before they leave it. */
   #refusedHosts(series: readonly Series[]): Refusal[] {
+    const from = (metric: string): number =>
+      positionOf(series, { metric, tags: [], value: { type: "counter", sum: 0 } });
     return series
-      .filter(({ metric }) => metric === REFUSED_HOSTS)
+      .slice(from(REFUSED_HOSTS), from(`${REFUSED_HOSTS}\0`))
       .flatMap(({ tags }) => tags.filter(({ name, value }) => name === "host" && value !== ""))
       .map(({ value }) => ({ member: this.#self, target: 0, host: value.slice(0, MAX_REASON_LENGTH) }));
   }

@@ -1,7 +1,8 @@
 // Adds what the summary needs about zones to this agent's reports on one run.
 
 import type { Snapshot } from "../../metrics/results.ts";
-import { mergeSeries } from "../../metrics/series/merge.ts";
+import { Folding } from "../../metrics/series/folding.ts";
+import { sortSeries, union } from "../../metrics/series/merge.ts";
 import type { Membership } from "../membership/membership.ts";
 import { groupsIn, knowsZones, zoningOf } from "../membership/run-stripes.ts";
 import type { RunRecord } from "../records.ts";
@@ -12,6 +13,7 @@ export class ZoneReport {
   readonly #membership: Membership;
   /** The records of members that were lost and have returned no longer show that their zone was empty meanwhile. */
   readonly #emptyZones = new Set<string>();
+  readonly #folding = new Folding();
 
   constructor(membership: Membership) {
     this.#membership = membership;
@@ -32,8 +34,9 @@ export class ZoneReport {
   addTo(snapshot: Snapshot, run: RunRecord): Snapshot {
     if (!this.#membership.members.hasZones) return snapshot;
     const { totals } = snapshot;
-    const own = zoneSeries(run, snapshot, this.#membership.own().zone);
-    const series = mergeSeries(totals.series ?? [], [...own, ...Array.from(this.#emptyZones, emptyZoneSeries)]);
+    const folded = { ...snapshot, totals: { ...totals, series: this.#folding.of(totals.series ?? []) } };
+    const own = zoneSeries(run, folded, this.#membership.own().zone);
+    const series = union(totals.series ?? [], sortSeries([...own, ...Array.from(this.#emptyZones, emptyZoneSeries)]));
     return { ...snapshot, totals: { ...totals, series } };
   }
 }

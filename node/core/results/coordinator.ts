@@ -103,9 +103,10 @@ export class Coordinator {
   }
 
   /** Returns a gather in progress that a second request for the same run can share, if there is one. */
-  inProgress(run: RunId, withSeries: boolean): Gather | undefined {
-    for (const one of this.#open) if (one.run === run && (one.withSeries || !withSeries)) return one;
-    return undefined;
+  inProgress(run: RunId, withSeries: boolean, isFolded: boolean): Gather | undefined {
+    return [...this.#open].find(
+      (one) => one.run === run && (one.withSeries || !withSeries) && (isFolded || !one.pendingQuery.params.isFolded),
+    );
   }
 
   open(params: QueryParams, settings: Pick<Gather, "withSeries" | "extraMs" | "mayDial">, nowMs: number): Gather {

@@ -11,7 +11,8 @@ import { PartialAggregate } from "./partial-aggregate.ts";
 import { hasAllSeries } from "./reports.ts";
 
 /** The parameters of a query that are the same for every recipient. */
-export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">> & Pick<Query, "fromSecond">;
+export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">> &
+  Pick<Query, "fromSecond" | "isFolded">;
 
 /** The state of one query whose results are being collected from the members of a view. */
 export class PendingQuery {

@@ -9,16 +9,18 @@ import {
   type Snapshot,
   type Totals,
 } from "../../metrics/results.ts";
-import type { Report } from "../frame.ts";
+import { Folding } from "../../metrics/series/folding.ts";
+import type { Query, Report } from "../frame.ts";
 import { MAX_HELD_SERIES } from "../limits.ts";
 import type { MemberId, RunId } from "../records.ts";
 import { SeriesChanges } from "./series-changes.ts";
 import { NO_SERIES } from "./series.ts";
 
 interface Held {
-  /** The points of this snapshot are in `points` instead. */
+  /** The series and points of this snapshot are in the fields below instead. */
   latest: Snapshot;
   readonly series: SeriesChanges;
+  readonly folding: Folding;
   /** Maps each series interval to its newest value and to the sequence and swarm time of the report that carried it. */
   readonly points: Map<number, { readonly point: Point; readonly sequence: number; readonly atMs: number }>;
 }
@@ -34,6 +36,8 @@ export interface OwnReport {
   /** The swarm time at which the report was made. */
   readonly atMs: number;
 }
+
+type Wanted = Required<Pick<Query, "fromPoint" | "sinceMs">> & Pick<Query, "fromSecond" | "isFolded">;
 
 export function hasAllSeries({ snapshot, isSeriesDelta }: Report): boolean {
   return isSeriesDelta !== true && (snapshot.totals.series?.length ?? 0) > 0;
@@ -53,21 +57,18 @@ export class Reports {
     const known = held?.latest.sequence ?? 0;
     if (snapshot.sequence <= known || since > known) return false;
     const series = held?.series ?? new SeriesChanges();
-    const reported = snapshot.totals.series ?? [];
+    const { series: reported = [], ...totals } = snapshot.totals;
     // A report has no series if none changed.
     const isDelta = !hasAllSeries(report);
-    if (isDelta && series.all.length + reported.length > MAX_HELD_SERIES) return false;
-    series.apply(reported, isDelta, snapshot.sequence);
+    if (isDelta && series.count + reported.length > MAX_HELD_SERIES) return false;
+    if (isDelta) series.addDelta(reported);
+    else series.replace(reported, snapshot.sequence);
     const recent = joined(held?.latest.totals.recent ?? [], snapshot.totals.recent ?? []);
-    const latest = {
-      ...snapshot,
-      points: [],
-      totals: { ...snapshot.totals, ...nonEmpty({ series: series.all }), ...nonEmpty({ recent }) },
-    };
+    const latest = { ...snapshot, points: [], totals: { ...totals, ...nonEmpty({ recent }) } };
     const points = held?.points ?? new Map();
     for (const point of snapshot.points)
       points.set(point.index, { point: packedPoint(point), sequence: snapshot.sequence, atMs: snapshot.atMs });
-    if (held === undefined) members.set(snapshot.member, { latest, series, points });
+    if (held === undefined) members.set(snapshot.member, { latest, series, folding: new Folding(), points });
     else held.latest = latest;
     this.#runs.set(snapshot.run, members);
     return true;
@@ -88,7 +89,7 @@ export class Reports {
     if (held === undefined || held.latest.sequence <= since) return null;
     const points: Point[] = [];
     for (const { point, sequence } of held.points.values()) if (sequence > since) points.push(point);
-    return { since, snapshot: { ...held.latest, points } };
+    return { since, snapshot: { ...latestOf(held), points } };
   }
 
   /**
@@ -109,7 +110,7 @@ export class Reports {
    * Returns a member's totals, its series from `fromPoint` on, and whether an earlier point has changed since
    * `sinceMs`. Returns null if no report of the member is stored.
    */
-  own(run: RunId, member: MemberId, fromPoint: number, sinceMs: number, fromSecond = 0): OwnReport | null {
+  own(run: RunId, member: MemberId, { fromPoint, sinceMs, fromSecond = 0, isFolded }: Wanted): OwnReport | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined) return null;
     const points: Point[] = [];
@@ -119,13 +120,20 @@ export class Reports {
       else if (atMs >= sinceMs) isStale = true;
     }
     points.sort((a, b) => a.index - b.index);
-    const { totals: all, done, atMs } = held.latest;
+    const { totals: all, done, atMs } = latestOf(held, isFolded);
     const { recent = [], ...bare } = all;
     const totals =
       fromPoint === NO_SERIES
         ? bare
         : { ...bare, ...nonEmpty({ recent: recent.filter(({ index }) => index >= fromSecond) }) };
     return { totals, points, isStale, isDone: done, atMs };
+  }
+
+  /** Returns how many series of a member's report a folded gather sums up. */
+  foldableCount(run: RunId, member: MemberId): number {
+    const held = this.#runs.get(run)?.get(member);
+    held?.folding.of(held.series.all);
+    return held?.folding.count ?? 0;
   }
 
   /** Returns the runs for which reports are stored. */
@@ -143,12 +151,13 @@ export class Reports {
     return [...this.#runs.keys()].flatMap((run) => this.of(run)).map((snapshot) => ({ since: 0, snapshot }));
   }
 
-  /** Returns the complete snapshot of each member that has reported on a run. */
-  of(run: RunId): Snapshot[] {
+  /** Returns the complete snapshot of each member that has reported on a run and is not in `except`. */
+  of(run: RunId, except?: ReadonlySet<MemberId>, isFolded = false): Snapshot[] {
     const snapshots: Snapshot[] = [];
     for (const held of this.#runs.get(run)?.values() ?? []) {
+      if (except?.has(held.latest.member)) continue;
       const points = [...held.points.values()].map((entry) => entry.point);
-      snapshots.push({ ...held.latest, points: points.sort((a, b) => a.index - b.index) });
+      snapshots.push({ ...latestOf(held, isFolded), points: points.sort((a, b) => a.index - b.index) });
     }
     return snapshots;
   }
@@ -156,6 +165,10 @@ export class Reports {
   forget(run: RunId): void {
     this.#runs.delete(run);
   }
+}
+
+function latestOf({ latest, series: { all }, folding }: Held, isFolded = false): Snapshot {
+  return { ...latest, totals: { ...latest.totals, ...nonEmpty({ series: isFolded ? folding.of(all) : all }) } };
 }
 
 /** Continues the recent seconds that are held with those of a later report. */

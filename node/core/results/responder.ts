@@ -87,8 +87,9 @@ export class Responder {
     const isTooMany = this.#served.size >= MAX_PENDING_QUERIES;
     if (isTooMany) this.#out.dropped.gathers++;
     if (view === null || isTooMany) return this.#respondAlone(from, query, true);
-    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0 } = query;
-    const pendingQuery = new PendingQuery(view, { run, have, fromPoint, sinceMs, fromSecond });
+    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0, isFolded } = query;
+    const params = { run, have, fromPoint, sinceMs, fromSecond, ...(isFolded && { isFolded }) };
+    const pendingQuery = new PendingQuery(view, params);
     const nextPartMs = nowMs + PART_AFTER * scope.timeoutMs;
     this.#served.add({
       pendingQuery,
@@ -103,10 +104,7 @@ export class Responder {
     const position = view.positionOf(this.#self);
     if (position >= 0 && has(others, position)) {
       const isWanted = isEmpty(scope.silent) || has(scope.silent, position);
-      pendingQuery.collected.addOwn(
-        position,
-        isWanted ? this.#reports.own(run, this.#self, fromPoint, sinceMs, fromSecond) : null,
-      );
+      pendingQuery.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, params) : null);
       if (this.#isReady(run)) pendingQuery.collected.addReady(positionsOf([position], view.size));
       remove(others, position);
     }

@@ -2,9 +2,16 @@
 // and gathers them on request.
 
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
+import { isFoldable, MAX_UNFOLDED } from "../../metrics/series/folding.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Frame } from "../frame.ts";
-import { ASSUMED_STEP_BYTES, MAX_TRANSFER_TIMEOUT_MS, QUERY_TIMEOUT_MS, TIMEOUT_TRANSFERS } from "../limits.ts";
+import {
+  ASSUMED_STEP_BYTES,
+  MAX_TRANSFER_TIMEOUT_MS,
+  QUERY_TIMEOUT_MS,
+  TABLES_PER_SERIES_MS,
+  TIMEOUT_TRANSFERS,
+} from "../limits.ts";
 import { Members } from "../membership/members.ts";
 import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
@@ -35,6 +42,8 @@ export class Results {
   readonly #transfers: Transfers;
   /** This holds the size of the series that each run's last gather collected, and the time at which it ended. */
   readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
+  /** This holds the size of each run's last gather that was not folded, and how many of its series could have been. */
+  readonly #whole = new Map<RunId, { readonly sizeBytes: number; readonly foldable: number }>();
 
   /**
    * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
@@ -124,6 +133,7 @@ export class Results {
     this.#series.forget(run);
     this.#replication.forget(run);
     this.#gathered.delete(run);
+    this.#whole.delete(run);
   }
 
   /** Returns true while a periodic gather should be skipped, because large results would keep the links busy. */
@@ -132,31 +142,41 @@ export class Results {
     return last !== undefined && Math.abs(nowMs - last.atMs) < TIMEOUT_TRANSFERS * transferMs(last.sizeBytes);
   }
 
-  /** Queries all members for a run's results, or joins a gather of that run that is already in progress. */
-  gather(run: RunRecord, withSeries: boolean, nowMs: number): Gather {
+  /**
+   * Queries all members for a run's results, or joins a gather of that run that is already in progress. The gather is
+   * folded if it is the core's own, which has no time series, or if the client's tables from `tablesAtMs` will do.
+   */
+  gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
     const id = run.spec.id;
-    const inProgress = this.#coordinator.inProgress(id, withSeries);
+    const isFolded = !withSeries || (tablesAtMs !== undefined && this.#areFresh(run, tablesAtMs, nowMs));
+    const inProgress = this.#coordinator.inProgress(id, withSeries, isFolded);
     if (inProgress !== undefined) return inProgress;
     const { view, slowdown } = this.#membership.agreement;
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
     const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
-    const extraMs = Math.max(slowerMs, this.#extraMs(run, nowMs));
+    const extraMs = Math.max(slowerMs, this.#extraMs(run, isFolded, nowMs));
     // A retry dials dozens of members, whose handshakes would swamp an agent that is short of CPU. A live summary can
     // do without some members.
     const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
-    const gather = this.#coordinator.open({ run: id, have, ...series }, { withSeries, extraMs, mayDial }, nowMs);
+    const params = { run: id, have, ...series, ...(isFolded && { isFolded }) };
+    const gather = this.#coordinator.open(params, { withSeries, extraMs, mayDial }, nowMs);
     gather.control = run.control;
     return gather;
   }
 
+  #areFresh({ spec: { id }, control }: RunRecord, tablesAtMs: number, nowMs: number): boolean {
+    const count = Math.max(this.#reports.foldableCount(id, this.#self), this.#whole.get(id)?.foldable ?? 0);
+    return count > MAX_UNFOLDED && nowMs < (control.startAtMs ?? nowMs) + tablesAtMs + count * TABLES_PER_SERIES_MS;
+  }
+
   /** Returns the time that a gather is given for the transfer of its results, judging by what is known of their size. */
-  #extraMs({ spec: { id, plan }, control }: RunRecord, nowMs: number): number {
+  #extraMs({ spec: { id, plan }, control }: RunRecord, isFolded: boolean, nowMs: number): number {
     if (control.startAtMs === null || nowMs < control.startAtMs) return 0;
     const sizeBytes = Math.max(
-      this.#gathered.get(id)?.sizeBytes ?? ASSUMED_STEP_BYTES * requestsOf(plan).length,
-      listBytes(this.#reports.own(id, this.#self, NO_SERIES, 0)?.totals.series ?? []),
+      (isFolded ? this.#gathered : this.#whole).get(id)?.sizeBytes ?? ASSUMED_STEP_BYTES * requestsOf(plan).length,
+      listBytes(this.#reports.own(id, this.#self, { fromPoint: NO_SERIES, sinceMs: 0, isFolded })?.totals.series ?? []),
     );
     return Math.min(MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS * transferMs(sizeBytes));
   }
@@ -212,11 +232,15 @@ export class Results {
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
     const { atMs } = collected;
     const totals = { ...collected.totals, ...nonEmpty({ recent: all.recent }) };
-    if (reported.size > 0) this.#gathered.set(run.spec.id, { sizeBytes: listBytes(totals.series ?? []), atMs: nowMs });
+    if (reported.size > 0) {
+      const [sizeBytes, foldable] = [listBytes(totals.series ?? []), totals.series?.filter(isFoldable).length ?? 0];
+      this.#gathered.set(run.spec.id, { sizeBytes, atMs: nowMs });
+      if (!params.isFolded) this.#whole.set(run.spec.id, { sizeBytes, foldable });
+    }
     // With a quorum, a view removes a member that has died, so one that did not respond is only slow.
     const living = this.hasQuorum(gather) ? new Set(view.ids) : idsOf(collected.heard).add(this.#self);
     const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs, living };
-    const single = this.#reports.of(run.spec.id).filter(({ member }) => !reported.has(member));
+    const single = this.#reports.of(run.spec.id, reported, params.isFolded);
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
   }
 

@@ -1,49 +1,66 @@
 // Holds the series of one agent's newest report, and tracks which report last changed each of them.
 
-import { compareSeries, sortSeries } from "../../metrics/series/merge.ts";
+import { compareSeries, sortSeries, union } from "../../metrics/series/merge.ts";
 import type { Series, SeriesValue } from "../../metrics/series/series.ts";
 import { isSameSketch, type SketchData } from "../../metrics/sketch.ts";
 
 export class SeriesChanges {
-  all: readonly Series[] = [];
-  /** This holds the sequence of the report that last changed each series of `all`. */
+  #all: readonly Series[] = [];
+  /** This holds the sequence of the complete report that last changed each series. Only their author needs it. */
   #changedIn: readonly number[] = [];
   /** This is the sequence of the last report in which a series had vanished, as one does when it is evicted. */
   #removedIn = 0;
+  /** A replica is read only if its author has died, so the series of deltas wait here until they outnumber the rest. */
+  #waiting: Series[] = [];
 
-  /** Applies a report, which has either all series or, as a delta, only those that changed. */
-  apply(reported: readonly Series[], isDelta: boolean, sequence: number): void {
+  get all(): readonly Series[] {
+    if (this.#waiting.length > 0) this.#addWaiting();
+    return this.#all;
+  }
+
+  /** A series that is waiting may count twice. */
+  get count(): number {
+    return this.#all.length + this.#waiting.length;
+  }
+
+  addDelta(changed: readonly Series[]): void {
+    for (const series of sortSeries(changed)) this.#waiting.push(series);
+    if (this.#waiting.length > this.#all.length) this.#addWaiting();
+  }
+
+  /** Applies a complete report. It does not read the series that are the same objects as in the last one. */
+  replace(reported: readonly Series[], sequence: number): void {
     const before = this.all;
-    const all: Series[] = [];
-    const changedIn: number[] = [];
+    const changedIn = new Array<number>(reported.length);
     let i = 0;
-    const keep = (): void => {
-      all.push(before[i]!);
-      changedIn.push(this.#changedIn[i++]!);
-    };
-    const skip = (): void => {
-      if (isDelta) return keep();
-      this.#removedIn = sequence;
-      i++;
-    };
-    for (const series of sortSeries(reported)) {
-      let order = 1;
-      while (i < before.length && (order = compareSeries(before[i]!, series)) < 0) skip();
-      if (order === 0 && isSameValue(before[i]!.value, series.value)) keep();
-      else {
-        if (order === 0) i++;
-        all.push(series);
-        changedIn.push(sequence);
+    for (let at = 0; at < reported.length; at++) {
+      const series = reported[at]!;
+      let order = 0;
+      if (before[i] !== series) {
+        if (at > 0 && compareSeries(reported[at - 1]!, series) >= 0)
+          return this.replace(sortSeries(reported), sequence);
+        for (; (order = i < before.length ? compareSeries(before[i]!, series) : 1) < 0; i++) this.#removedIn = sequence;
       }
+      const isSame = before[i] === series || (order === 0 && isSameValue(before[i]!.value, series.value));
+      changedIn[at] = isSame ? this.#changedIn[i]! : sequence;
+      if (order === 0) i++;
     }
-    while (i < before.length) skip();
-    this.all = all;
+    if (i < before.length) this.#removedIn = sequence;
+    this.#all = reported;
     this.#changedIn = changedIn;
   }
 
   /** Returns the series that changed after a report, or null if one has vanished since, which no delta can say. */
   after(sequence: number): readonly Series[] | null {
     return sequence < this.#removedIn ? null : this.all.filter((_, i) => this.#changedIn[i]! > sequence);
+  }
+
+  /** The sort is stable, so the last version of each series is the newest. */
+  #addWaiting(): void {
+    const later = this.#waiting.sort(compareSeries);
+    const newest = later.filter((series, i) => i + 1 === later.length || compareSeries(series, later[i + 1]!) !== 0);
+    this.#all = union(this.#all, newest, (_, series) => series);
+    this.#waiting = [];
   }
 }
 

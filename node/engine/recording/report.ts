@@ -39,7 +39,7 @@ export class RunReport {
   readonly #startAtMs: number;
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
-  readonly #series = new SeriesReader();
+  readonly #series: SeriesReader;
   /** A run whose intervals are single seconds needs none. */
   readonly #recent: RecentSeconds | null;
   #sequence = 0;
@@ -61,6 +61,7 @@ export class RunReport {
     this.shape = shapeOf(plan);
     this.#run = run;
     this.#member = member;
+    this.#series = new SeriesReader(member);
     this.#plan = plan;
     this.#startAtMs = startAtMs;
     this.#widthMs = intervalMs(durationMs(plan));
@@ -119,7 +120,7 @@ export class RunReport {
     this.#reported = last;
     const totals = {
       ...this.#totals(),
-      ...nonEmpty({ series: this.#series.bounded(done).map((series) => this.#withMember(series)) }),
+      ...nonEmpty({ series: this.#series.bounded(done) }),
       ...(!done && this.#load()),
       ...nonEmpty({ recent: this.#recent?.all ?? [] }),
     };
@@ -144,12 +145,6 @@ export class RunReport {
       return { ...one, started, interrupted: one.interrupted + started - one.started };
     });
     return { ...totals, scenarios };
-  }
-
-  #withMember(series: Series): Series {
-    if (series.value.type !== "traces") return series;
-    const requests = series.value.requests.map((request) => ({ ...request, member: this.#member }));
-    return { ...series, value: { type: "traces", requests } };
   }
 
   #load(): Pick<Totals, "loads"> {

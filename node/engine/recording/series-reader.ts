@@ -4,11 +4,13 @@ import {
   compareSeries,
   foldedKey,
   isEvictable,
-  mergeFitting,
   mergeSeries,
+  positionOf,
   sortSeries,
+  union,
+  withBoundedSamples,
 } from "../../metrics/series/merge.ts";
-import type { Series } from "../../metrics/series/series.ts";
+import { MAX_SAMPLES, MAX_SERIES, type Series, type Tag } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 import { parseKey, spellKey, type TypedKey } from "./series-key.ts";
 import { FIRST, KEY, NEXT, OVERALL, RECORDS, VERSION } from "./series-layout.ts";
@@ -37,31 +39,53 @@ interface Thread {
   readonly records: TrackedRecord[];
 }
 
-/** A list that is sorted again only after it has grown. */
+/** A sorted list of series, in which only the changed ones are read and looked up. */
 class SortedEntries {
-  entries: Entry[] = [];
-  hasGrown = false;
+  list: readonly Series[] = [];
+  readonly changed = new Set<Entry>();
+  /** The list had each entry at this position when the entry last changed. */
+  readonly #positions = new Map<Entry, number>();
 
-  add(entry: Entry): void {
-    this.entries.push(entry);
-    this.hasGrown = true;
-  }
-
-  read(): Series[] {
-    if (this.hasGrown) this.entries.sort((a, b) => compareSeries(seriesOf(a), seriesOf(b)));
-    this.hasGrown = false;
-    return this.entries.map(seriesOf);
+  read(seriesOf: (entry: Entry) => Series): readonly Series[] {
+    if (this.changed.size === 0) return this.list;
+    const list = this.list.slice();
+    const added: Series[] = [];
+    for (const entry of this.changed) {
+      const series = seriesOf(entry);
+      let at = this.#positions.get(entry);
+      if (at === undefined) added.push(series);
+      else {
+        if (list[at]?.tags !== series.tags) at = positionOf(list, series);
+        list[at] = series;
+      }
+      this.#positions.set(entry, at ?? 0);
+    }
+    this.changed.clear();
+    return (this.list = added.length === 0 ? list : union(list, added.sort(compareSeries)));
   }
 }
 
 /** A series that has not changed is the same object in every result. */
 export class SeriesReader {
+  readonly #member: string;
   readonly #threads: Thread[] = [];
   readonly #byKey = new Map<string, Entry>();
+  readonly #byTags = new Map<Series["tags"], Entry>();
+  /** Keys share the latest tag of each name if it is equal, because most tags repeat. */
+  readonly #latestTags = new Map<string, Tag>();
   readonly #all = new SortedEntries();
   /** These entries have not been evicted. The records of the others are in `#overflows`, by their folded key. */
   readonly #kept = new SortedEntries();
   readonly #overflows = new Map<string, Entry>();
+  /** These counts tell when the budgets have to be applied, which reads every series. */
+  #evictable = 0;
+  #failures = 0;
+  #mayOverflow = false;
+
+  /** `member` is the agent that the sampled traces are attributed to. */
+  constructor(member = "") {
+    this.#member = member;
+  }
 
   add(memory: SharedArrayBuffer): void {
     this.#threads.push({ view: new SeriesView(memory), records: [] });
@@ -74,14 +98,14 @@ export class SeriesReader {
   }
 
   /** Returns every series of every thread, sorted. Threads with different keys can together exceed the budgets. */
-  all(): Series[] {
+  all(): readonly Series[] {
     this.#scan(false);
-    return this.#all.read();
+    return this.#all.read(this.#seriesOf);
   }
 
   /** Returns the same as `all`, but may leave out what was recorded after the last call of `all` or `bounded`. */
-  allAsLastRead(): Series[] {
-    return this.#all.read();
+  allAsLastRead(): readonly Series[] {
+    return this.#all.read(this.#seriesOf);
   }
 
   /**
@@ -90,9 +114,13 @@ export class SeriesReader {
    */
   bounded(isLast: boolean): Series[] {
     this.#scan(isLast);
-    const mayOverflow = this.#kept.hasGrown;
-    const [kept, overflows] = [this.#kept.read(), Array.from(this.#overflows.values(), seriesOf)];
-    if (!mayOverflow) return mergeFitting(kept, sortSeries(overflows));
+    const kept = this.#kept.read(this.#seriesOf);
+    const overflows = sortSeries(Array.from(this.#overflows.values(), this.#seriesOf));
+    if (!this.#mayOverflow) {
+      const series = union(kept, overflows);
+      return this.#failures + overflows.length > MAX_SAMPLES ? withBoundedSamples(series) : series;
+    }
+    this.#mayOverflow = false;
     const series = mergeSeries(kept, overflows);
     this.#evictAllBut(new Set(series));
     return series;
@@ -108,7 +136,9 @@ export class SeriesReader {
         record.version = version;
         const entry = (record.entry ??= this.#attach(record));
         entry.series = null;
-        if (entry.overflow !== null) entry.overflow.series = null;
+        this.#all.changed.add(entry);
+        if (entry.overflow === null) this.#kept.changed.add(entry);
+        else entry.overflow.series = null;
       }
     }
   }
@@ -117,9 +147,11 @@ export class SeriesReader {
     const text = source.view.text(2 * source.slot + KEY);
     let entry = this.#byKey.get(text);
     if (entry === undefined) {
-      this.#byKey.set(text, (entry = entryOf(text)));
-      this.#all.add(entry);
-      this.#kept.add(entry);
+      this.#byKey.set(text, (entry = this.#entryOf(text)));
+      this.#byTags.set(entry.key.tags, entry);
+      const isFailure = entry.key.type === "failures";
+      if (isEvictable(entry.key)) this.#mayOverflow = isFailure || ++this.#evictable > MAX_SERIES || this.#mayOverflow;
+      else if (isFailure) this.#failures++;
     }
     entry.sources.push(source);
     entry.overflow?.sources.push(source);
@@ -131,16 +163,37 @@ export class SeriesReader {
    * one sum is much cheaper than merging their series each time.
    */
   #evictAllBut(reported: ReadonlySet<Series>): void {
-    for (const entry of this.#kept.entries) {
-      if (!isEvictable(entry.key) || reported.has(seriesOf(entry))) continue;
+    const evicted = new Set(this.#kept.list.filter((series) => !reported.has(series) && isEvictable(series)));
+    this.#kept.list = this.#kept.list.filter((series) => !evicted.has(series));
+    for (const series of evicted) {
+      const entry = this.#byTags.get(series.tags)!;
       const text = spellKey(foldedKey(entry.key), entry.key.type);
-      entry.overflow = this.#overflows.get(text) ?? entryOf(text);
+      entry.overflow = this.#overflows.get(text) ?? this.#entryOf(text);
       this.#overflows.set(text, entry.overflow);
       entry.overflow.sources.push(...entry.sources);
       entry.overflow.series = null;
     }
-    this.#kept.entries = this.#kept.entries.filter(({ overflow }) => overflow === null);
   }
+
+  #entryOf(text: string): Entry {
+    const { type, metric, tags } = parseKey(text);
+    const shared = tags.map((tag) => {
+      const latest = this.#latestTags.get(tag.name);
+      if (latest?.value === tag.value && latest.isReserved === tag.isReserved) return latest;
+      this.#latestTags.set(tag.name, tag);
+      return tag;
+    });
+    return { key: { type, metric, tags: shared }, sources: [], series: null, overflow: null };
+  }
+
+  readonly #seriesOf = (entry: Entry): Series => {
+    if (entry.series !== null) return entry.series;
+    const { metric, tags, type } = entry.key;
+    let value = readValue(type, entry.sources);
+    if (value.type === "traces")
+      value = { ...value, requests: value.requests.map((request) => ({ ...request, member: this.#member })) };
+    return (entry.series = { metric, tags, value });
+  };
 }
 
 /** Appends the records that a thread has published since the last call. */
@@ -151,13 +204,4 @@ function discover({ view, records }: Thread): void {
     if (slot === 0) return;
     records.push({ view, slot, version: 0, entry: null });
   }
-}
-
-function entryOf(text: string): Entry {
-  return { key: parseKey(text), sources: [], series: null, overflow: null };
-}
-
-function seriesOf(entry: Entry): Series {
-  const { metric, tags, type } = entry.key;
-  return (entry.series ??= { metric, tags, value: readValue(type, entry.sources) });
 }

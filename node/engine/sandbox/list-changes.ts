@@ -14,10 +14,15 @@ export class ListSender<T extends object> {
   }
 }
 
+/** An entry is found if the entries that both lists have come in the same order. The search reads none of them. */
 export function changesFrom<T extends object>(previous: readonly T[], list: readonly T[]): ListChanges<T> {
-  const positions = new Map<T, number>();
-  previous.forEach((entry, position) => positions.set(entry, position));
-  return list.map((entry) => positions.get(entry) ?? entry);
+  let next = 0;
+  return list.map((entry) => {
+    const position = previous[next] === entry ? next : previous.indexOf(entry, next);
+    if (position < 0) return entry;
+    next = position + 1;
+    return position;
+  });
 }
 
 export function applyChanges<T extends object>(previous: readonly T[], changes: ListChanges<T>): T[] {

@@ -68,32 +68,49 @@ export function mergeSeries(a: readonly Series[], b: readonly Series[]): Series[
   return withinBudgets(union(sortSeries(a), sortSeries(b)));
 }
 
-/** Returns the same as `mergeSeries` much faster, if both lists are sorted and no series needs to be evicted. */
-export function mergeFitting(a: readonly Series[], b: readonly Series[]): Series[] {
-  return withBoundedSamples(union(a, b));
-}
-
 /** Sorts a list and sums the series that have the same key and type. It evicts nothing. */
 export function sortSeries(list: readonly Series[]): readonly Series[] {
   if (list.every((series, i) => i === 0 || compareSeries(list[i - 1]!, series) < 0)) return list;
+  const all = list.toSorted(compareSeries);
   const sorted: Series[] = [];
-  for (const series of list.toSorted(compareSeries)) {
-    const last = sorted.at(-1);
-    if (last !== undefined && compareSeries(last, series) === 0) sorted[sorted.length - 1] = sumOf(last, series);
-    else sorted.push(series);
+  for (let from = 0, to = 1; from < all.length; from = to++) {
+    while (to < all.length && compareSeries(all[from]!, all[to]!) === 0) to++;
+    sorted.push(sumOfRange(all, from, to));
   }
   return sorted;
 }
 
-function union(a: readonly Series[], b: readonly Series[]): Series[] {
-  const merged: Series[] = [];
+/** Returns the sum of two sorted lists and evicts nothing. If `b` is short, it reads only a few series of `a`. */
+export function union(a: readonly Series[], b: readonly Series[], combine = sumOf): Series[] {
+  const merged = new Array<Series>(a.length + b.length);
+  let length = 0;
   let i = 0;
-  let j = 0;
-  while (i < a.length || j < b.length) {
-    const order = i === a.length ? 1 : j === b.length ? -1 : compareSeries(a[i]!, b[j]!);
-    merged.push(order < 0 ? a[i++]! : order > 0 ? b[j++]! : sumOf(a[i++]!, b[j++]!));
+  for (const series of b) {
+    for (const at = positionOf(a, series, i); i < at;) merged[length++] = a[i++]!;
+    merged[length++] = i < a.length && compareSeries(a[i]!, series) === 0 ? combine(a[i++]!, series) : series;
   }
+  while (i < a.length) merged[length++] = a[i++]!;
+  merged.length = length;
   return merged;
+}
+
+/**
+ * Returns the first position from `from` on whose series does not precede the given one. The search gallops, so its cost
+ * is the logarithm of the distance. Comparisons are costly, since most of them miss the processor's cache.
+ */
+export function positionOf(sorted: readonly Series[], series: Series, from = 0): number {
+  let low = from;
+  let high = from;
+  for (let step = 1; high < sorted.length && compareSeries(sorted[high]!, series) < 0; step *= 2) {
+    low = high + 1;
+    high = Math.min(sorted.length, high + step);
+  }
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareSeries(sorted[middle]!, series) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function withinBudgets(sorted: readonly Series[]): Series[] {
@@ -121,7 +138,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
 }
 
 /** Removes the samples of all but the first failures that cannot be evicted. `MAX_REASONS` bounds the other samples. */
-function withBoundedSamples(sorted: Series[]): Series[] {
+export function withBoundedSamples(sorted: Series[]): Series[] {
   let seen = 0;
   return sorted.map((series) => {
     const { metric, tags, value } = series;
@@ -132,6 +149,12 @@ function withBoundedSamples(sorted: Series[]): Series[] {
 
 function sumOf(a: Series, b: Series): Series {
   return { metric: a.metric, tags: a.tags, value: mergeValues(a.value, b.value) };
+}
+
+/** It adds halves, because adding one series after the other would copy the growing sketches for each of them. */
+function sumOfRange(list: readonly Series[], from: number, to: number): Series {
+  const middle = (from + to) >>> 1;
+  return middle === from ? list[from]! : sumOf(sumOfRange(list, from, middle), sumOfRange(list, middle, to));
 }
 
 /** Returns the sum of two values, which must have the same type. */

@@ -66,7 +66,7 @@ export async function followSamples<L extends LoadedPlan>(
     const other = options.beside?.(source);
     const end = startOutputs(source, planned, context, failures);
     return {
-      update: (summary) => other?.update?.(summary),
+      ...(other?.update && { update: (summary) => other.update!(summary) }),
       async end(summary) {
         // The progress display has stopped, and shows no more notes.
         warn = (text) => warnAtOnce(text, io);

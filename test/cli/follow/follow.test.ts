@@ -136,3 +136,20 @@ it("an error after the run decides the verdict, as it does the exit code", async
   await assert.rejects(finish(source(1)), /no disk/);
   assert.match(io.stdout.text, /^FAILED: no disk/m);
 });
+
+it("a follower says from when its tables are, and a partial summary has them with the latest totals", async () => {
+  const whole = fullSummary({ state: "running", durationSeconds: 3 });
+  const requests = { ...whole.requests, total: whole.requests.total + 1 };
+  const later = { ...whole, durationSeconds: 4, requests, steps: {}, checks: {}, tablesAtSeconds: 3 };
+  const [asked, replies] = [[], [whole, later, later]];
+  const summary = async (tablesAt) => {
+    asked.push(tablesAt);
+    return replies.shift() ?? Promise.reject(new Error("gone"));
+  };
+  const io = new FakeIo();
+  const { finish } = await follower({ ...OPTIONS, json: "-" }, io);
+  await assert.rejects(finish({ run: "r1", summary, stop: async () => {} }), /gone/);
+  assert.deepEqual(asked, [undefined, 3, 3, 3]);
+  const written = JSON.parse(io.stdout.text);
+  assert.deepEqual([written.requests, written.steps, written.tablesAtSeconds], [requests, whole.steps, 3]);
+});

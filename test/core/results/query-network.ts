@@ -123,14 +123,14 @@ export class GatherNet {
     return { summary: found[0], tookMs: this.nowMs - fromMs };
   }
 
-  ask(id: string, run = RUN, withSeries = true): Summary[] {
+  ask(id: string, run = RUN, withSeries = true, tablesAtMs?: number): Summary[] {
     const found: Summary[] = [];
     const node = this.of(id);
     this.#about = run;
     this.#hopsTo.clear();
     this.hops = 0;
     this.#listeners.set(id, (summary) => found.push(summary));
-    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs));
+    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs, tablesAtMs));
     return found;
   }
 
