@@ -1,4 +1,4 @@
-// Reads the body of a response whose size the other side decides.
+// Reads a response body with a size limit, because the server decides how much it sends.
 
 /** @throws Error with the message `tooLarge` as soon as more than `maxBytes` have arrived */
 export async function boundedBody(

@@ -8,7 +8,7 @@ const MAX_CODE_BYTES = 64 * 2 ** 20;
 /** Generated validators nest once or twice for each property of their schema, so a few hundred levels occur. */
 export const MAX_NESTING = 1_000;
 
-/** Adds up the files of one test. */
+/** Adds up the sizes of one test's source files, and enforces `MAX_CODE_BYTES`. */
 export class CodeSize {
   #totalBytes = 0;
 
@@ -30,12 +30,12 @@ export function checkNesting(file: string, code: string): void {
   throw new PlacedError("SCRIPT_FAILED", place, reason, "Flatten the code or data at this place.");
 }
 
-/** Tells the two errors above from others that a plugin of the bundler has met. */
+/** Returns true for an error of `CodeSize` or `checkNesting`, as opposed to other errors in a bundler plugin. */
 export function isOverLimit(error: unknown): boolean {
   return error instanceof PlacedError || (error instanceof LoadswarmError && error.code === "PLAN_TOO_LARGE");
 }
 
-/** Returns the offset of the first bracket beyond the limit. Those in texts, comments and patterns do not count. */
+/** Returns the offset of the first bracket nested beyond `MAX_NESTING`. Skips strings, comments and regexes. */
 export function tooDeepAt(code: string): number | null {
   const open: string[] = [];
   const next = /[()[\]{}"'`]|\/[/*]?/g;
@@ -53,7 +53,7 @@ export function tooDeepAt(code: string): number | null {
   return null;
 }
 
-/** After this, a slash begins a regular expression and not a division. */
+/** Matches code after which a slash begins a regular expression and not a division. */
 const BEFORE_PATTERN = /(?:^|[(,=:[!&|?{};>]|\b(?:return|case|typeof))\s*$/;
 const ENDS: Readonly<Record<string, RegExp>> = {
   '"': /\\\r\n|\\[^]|["\n]/g,
@@ -63,7 +63,7 @@ const ENDS: Readonly<Record<string, RegExp>> = {
   "/*": /\*\//g,
 };
 
-/** Returns the offset after the first match of `stops` that is neither an escape nor a class of characters. */
+/** Returns the offset after the first match of `stops`, skipping escapes and regex character classes. */
 function endOf(code: string, from: number, stops: RegExp): number {
   stops.lastIndex = from;
   for (let match = stops.exec(code); match !== null; match = stops.exec(code))

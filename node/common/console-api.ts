@@ -2,7 +2,7 @@
 
 import type { Diagnostic } from "./diagnostic.ts";
 
-/** An upload may have this size. The process that loads it holds it in memory twice. */
+/** The maximum size of an upload. The process that loads an upload holds two copies of it in memory. */
 export const MAX_UPLOAD_BYTES = 64 * 2 ** 20;
 
 /** The response of GET /api/v1/status. It stays small in a swarm of any size, because every console polls it. */
@@ -12,13 +12,13 @@ export interface Status {
   readonly members: number;
   readonly unreachable: number;
   readonly quorum: boolean;
-  /** This counts the active runs that belong to another swarm. */
+  /** The number of active runs that belong to another swarm. */
   readonly otherSwarmRuns: number;
-  /** The console offers these agents if its own stops responding. */
+  /** Other agents that the console offers to switch to if this agent stops responding. */
   readonly others: readonly { readonly name: string; readonly api: string }[];
   readonly readOnly: boolean;
   readonly asksOperators: boolean;
-  /** Says why this agent takes no uploaded script, or is null if it takes them. */
+  /** The reason why this agent refuses uploaded scripts, or null if it accepts them. */
   readonly scriptRefusal: string | null;
   /** This is present if `loadswarm locust` has started the agent. */
   readonly hasLocustfile?: true;
@@ -29,14 +29,14 @@ export interface Validation {
   readonly ok: boolean;
   readonly faults: readonly Diagnostic[];
   readonly warnings: readonly Diagnostic[];
-  /** A valid source has a description of its load, as `loadswarm validate` prints it. */
+  /** The description of the test's load, as `loadswarm validate` prints it. Present only if the test is valid. */
   readonly description?: string;
 }
 
 /** The process that loads an upload writes this to stdout. */
 export interface LoadedUpload extends Validation {
   readonly document?: string;
-  /** Each of these files has been written to the folder of the results, named by its hash. */
+  /** The test's files. Each was written to the folder `UploadJob.results`, with its hash as the file name. */
   readonly blobs?: readonly { readonly sha256: string; readonly sizeBytes: number }[];
 }
 
@@ -44,7 +44,7 @@ export interface LoadedUpload extends Validation {
 export interface UploadJob {
   readonly contentType: string;
   readonly scriptRefusal: string | null;
-  /** The paths of the agent's programs by their names, such as that of the Python that imports a locustfile. */
+  /** Maps the name of each external program, such as the Python that imports a locustfile, to its path. */
   readonly programs: Readonly<Record<string, string>>;
   /** The distinct zones of the members. */
   readonly zones: readonly string[];

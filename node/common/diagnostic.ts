@@ -1,4 +1,4 @@
-// Defines what the loader has to say about a test, as data that the command line, the API and the library each format.
+// Defines the loader's errors and warnings as data, which the command line, the API and the library each format.
 
 import { type ErrorCode, LoadswarmError } from "./errors.ts";
 
@@ -10,24 +10,24 @@ export interface Place {
 }
 
 export interface Diagnostic extends Partial<Place> {
-  /** It may be absent in a list that has only errors or only warnings. */
+  /** `severity` may be absent in a list that has only errors or only warnings. */
   readonly severity?: "error" | "warning";
   readonly message: string;
-  /** An error has a code, which gives the exit code. */
+  /** Only errors have a code. The code determines the command's exit code. */
   readonly code?: ErrorCode;
-  /** A warning has a topic if it does not apply to every caller, so that a caller can leave it out. */
+  /** Identifies a warning that does not apply to every caller, so that a caller can filter the warning out. */
   readonly topic?: "base-path-skipped" | "target-url-ignored";
   /** The key of a plan or of an Artillery file, such as `scenarios.browse.rate`. It is empty for the whole file. */
   readonly path?: string;
   readonly hint?: string;
-  /** The last diagnostic of a list that was cut short stands for this many. */
+  /** Set on the last entry of a truncated list: the number of diagnostics that the entry replaces. */
   readonly omitted?: number;
 }
 
 /** A diagnostic of a plan always has a key and a position. */
 export type PlanDiagnostic = Diagnostic & Required<Pick<Diagnostic, "path" | "line" | "column">>;
 
-/** More than this would scroll the first one, which is often the cause of the others, off a terminal. */
+/** A longer list would scroll the first diagnostic, which often causes the others, off the terminal. */
 export const MAX_DIAGNOSTICS = 20;
 
 /** An error at a line of a user's file. Its message begins with the place, and `reason` is the rest. */
@@ -42,7 +42,7 @@ export class PlacedError extends LoadswarmError {
   }
 }
 
-/** Returns how many errors or warnings a list stands for. */
+/** Returns the number of errors or warnings in a list, including those that were cut off. */
 export function countOf(diagnostics: readonly Pick<Diagnostic, "omitted">[]): number {
   return diagnostics.reduce((sum, { omitted = 1 }) => sum + omitted, 0);
 }

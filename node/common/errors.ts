@@ -58,7 +58,7 @@ export class LoadswarmError extends Error {
   }
 }
 
-/** An error in the use of one flag. A known flag has its long name here, and an unknown one stands as it was written. */
+/** A usage error about one flag. `flag` is the long name of a known flag, or an unknown flag as the user typed it. */
 export class FlagError extends LoadswarmError {
   readonly flag: string;
   readonly isUnknown: boolean;

@@ -1,8 +1,8 @@
-// Runs esbuild, whose process would otherwise hold its memory for as long as ours runs.
+// Runs esbuild, and stops its child process when idle, which would otherwise hold memory until we exit.
 
 import { type BuildOptions, type BuildResult, build as buildOnce, type SameShape, stop } from "esbuild";
 
-/** The builds of one script follow each other within this time, so they share a process. */
+/** esbuild stops after this idle time. The builds of one script follow each other faster, so they share a process. */
 const IDLE_MS = 50;
 
 let running = 0;

@@ -21,9 +21,9 @@ export interface Io {
    * counts once. Returns a function that removes the listener.
    */
   onInterrupt(listener: (signal: Interrupt) => void): () => void;
-  /** Asks a question and resolves to the answer, which is empty if the user gives up. It is absent without a terminal. */
+  /** Asks the user a question. The answer is empty if the user cancels. `ask` is absent without a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Hands the error that ends a command to the library, and returns false if it must be printed instead. */
+  /** Sends a command's fatal error to the library that started it. Returns false if the caller must print the error. */
   readonly sendError?: ((message: string) => boolean) | undefined;
   /** Receives the lines that a script logs outside its run, in place of stderr. */
   readonly onScriptLog?: ((line: ScriptLogLine) => void) | undefined;
@@ -47,7 +47,7 @@ const DUPLICATE_SIGNAL_MS = 300;
 
 /** Returns the `Io` of the real process. */
 export function processIo(): Io {
-  // The library sets this variable. It is removed, because the agents that this process starts have an IPC channel too.
+  // The library sets this variable. Delete it, or agents that we start, which also have IPC, would inherit it.
   const isCalledByLibrary = process.env["LOADSWARM_LIBRARY"] === "1";
   delete process.env["LOADSWARM_LIBRARY"];
   return {
@@ -74,8 +74,8 @@ export function processIo(): Io {
         const undo = (): void => {
           for (const signal of INTERRUPTS) process.off(signal, onSignal);
         };
-        // The handlers stay until a duplicate signal can no longer arrive, because it would kill a command that is
-        // exiting cleanly.
+        // Keep the handlers until no duplicate signal can arrive. Without a handler, the duplicate would kill a command
+        // that is exiting cleanly.
         const remainingMs = lastSignalMs + DUPLICATE_SIGNAL_MS - performance.now();
         if (remainingMs > 0) setTimeout(undo, remainingMs).unref();
         else undo();
@@ -87,7 +87,7 @@ export function processIo(): Io {
 async function ask(question: string): Promise<string> {
   const { createInterface } = await import("node:readline/promises");
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  // Ctrl-C and Ctrl-D reject the question.
+  // The promise of `question` rejects when the user presses Ctrl-C or Ctrl-D.
   return terminal
     .question(question)
     .catch(() => "")

@@ -13,7 +13,7 @@ export interface OwnOption {
   readonly isSecret: boolean;
 }
 
-/** The fields have the names of the flags of `loadswarm publish`. An empty text means that none is set. */
+/** The fields are named after the flags of `loadswarm publish`. An empty string means that the field is not set. */
 export type LocustFields = Readonly<Record<"vus" | "spawn-rate" | "target" | "duration", string>>;
 
 /** The response of GET /api/v1/locustfile. */

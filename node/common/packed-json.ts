@@ -1,14 +1,17 @@
-// Compresses the result of a script's setup if it is too long for the run's record, which is a text of limited length.
+// Compresses the result of a script's setup if it is too long for the run's record, whose size is limited.
 
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 
-/** This limits the result of any setup. Each VU parses its own copy, so a larger limit would mostly let scripts run out of memory. */
+/**
+ * The size limit for the result of a script's setup. Each VU parses its own copy of the result, so a larger limit would
+ * mostly let scripts run out of memory.
+ */
 export const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 
-/** No JSON text begins like this. */
+/** The prefix of compressed text. No JSON text begins with it, so the two cannot be confused. */
 const MARK = "brotli:";
 
-/** The default quality takes a hundred times as long. */
+/** Compress at quality 5, because Brotli's default quality takes a hundred times as long. */
 const PARAMS = { [constants.BROTLI_PARAM_QUALITY]: 5, [constants.BROTLI_PARAM_LGWIN]: 24 };
 
 export function packed(json: string): string {

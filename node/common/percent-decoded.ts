@@ -1,4 +1,4 @@
-// Decodes the percent escapes of a text that may have invalid ones, and then returns it as it is.
+// Decodes percent escapes. A text with an invalid escape is returned unchanged.
 
 export function percentDecoded(text = ""): string {
   try {

@@ -13,11 +13,11 @@ export interface TlsOptions {
   readonly rejectUnauthorized?: boolean;
 }
 
-/** A cloud's credentials are served on link-local addresses, which mean another machine to a proxy. */
+/** Clouds serve credentials on link-local addresses. Through a proxy, those addresses would reach the wrong machine. */
 const NEVER_PROXIED = "169.254.0.0/16,fe80::/10,fd00:ec2::/32";
 const LOOPBACK = "localhost,127.0.0.0/8,::1";
 
-/** Every command imports this file for its options, and loading undici would delay the start of each. */
+/** Loads undici lazily, because every command imports this file and would otherwise start more slowly. */
 const undici = (): typeof import("undici") => createRequire(import.meta.url)("undici");
 
 /** Returns null if `url` is to be reached directly. @throws LoadswarmError CONFIG_INVALID */
@@ -25,21 +25,21 @@ export function proxyFor(url: URL, env: Environment): string | null {
   const isSecure = url.protocol === "https:";
   const name = isSecure ? "HTTPS_PROXY" : "HTTP_PROXY";
   const read = (variable: string): string => env[variable] || env[variable.toLowerCase()] || "";
-  // Plain HTTP to this machine is a sidecar or a local receiver, and its credentials must not leave the machine.
+  // Plain HTTP to loopback (a sidecar or local receiver) skips the proxy, so that credentials stay on this machine.
   const exempt = [read("NO_PROXY"), NEVER_PROXIED, isSecure ? "" : LOOPBACK].join(",").toLowerCase();
   const address = { host: url.hostname.replace(/^\[|\]$|\.$/g, ""), port: Number(url.port || (isSecure ? 443 : 80)) };
   const given = read(name).trim();
   if (given === "" || exempt.split(/[\s,]+/).some((entry) => isExempted(entry, address))) return null;
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
   if (proxy !== null && /^https?:$/.test(proxy.protocol) && !/%(?![\da-f]{2})/i.test(proxy.href)) return proxy.href;
-  // The value is not quoted, because it may hold a password.
+  // The error does not show the variable's value, because the value may contain a password.
   throw invalidConfig(
     `${name} is not the URL of an HTTP proxy`,
     `write http://[USER:PASSWORD@]HOST:PORT with percent-encoding, or add ${url.hostname} to NO_PROXY`,
   );
 }
 
-/** Returns the connections to one origin. `tls` applies to that origin, and never to the proxy. */
+/** Returns a connection pool for one origin. `tls` applies to the origin, and never to the proxy. */
 export function dispatcherFor(
   origin: string,
   proxy: string | null,
@@ -65,7 +65,7 @@ export async function tunnel(proxy: string, { hostname, port, protocol }: URL, s
   throw new Error(`the proxy ${new URL(proxy).host} responded with ${statusCode}`);
 }
 
-/** Returns the words that an error about a connection needs, so that nobody looks for the fault at the other end. */
+/** Returns a phrase that names the proxy in a connection error, so that users do not just blame the server. */
 export function throughText(proxy: string | null): string {
   return proxy === null ? "" : ` through the proxy ${new URL(proxy).host}`;
 }

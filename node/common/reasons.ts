@@ -1,5 +1,5 @@
-// A failure reaches the summary as a kind and a reason. These are the parts of our own reasons that readers look for,
-// so the code that words a reason takes them from here too. Stored summaries and older agents have the same words.
+// A failure appears in the summary as a kind and a reason. Code that reads summaries searches reasons for these
+// phrases, so code that writes a reason uses the same constants. Stored summaries and older agents use the same words.
 
 export const REASON = {
   closedNew: "new connection closed",
@@ -14,7 +14,7 @@ export const REASON = {
   unanswered: "still unanswered",
 } as const;
 
-/** Words the reason of an error that has a code from Node or from a server. `codeOfReason` reads the code back. */
+/** Formats the reason for an error that has a code from Node or a server. `codeOfReason` extracts the code again. */
 export function codedReason(code: string, text: string): string {
   return `${code}: ${text}`;
 }

@@ -1,5 +1,5 @@
-// Holds what one layer knows about each tool. The layer declares the type, and tools/table.ts adds the rows, so that no
-// layer imports a tool.
+// A registry holds one row for each tool (k6, Locust and so on). Each layer declares its own row type, and
+// tools/table.ts adds the rows, so that no layer imports a tool.
 
 export class Registry<Row extends { readonly kind: string }> {
   #rows: readonly Row[] | null = null;

@@ -5,7 +5,7 @@ import { isUtf8 } from "node:buffer";
 /** The message is a reason that can follow "cannot read FILE:", and it ends with the remedy. */
 export class EncodingError extends Error {}
 
-/** Returns true if every U+FFFD of a text is in a comment, where it changes nothing. */
+/** Returns true if every replacement character (U+FFFD) in a text is inside a comment, where it is harmless. */
 export type IsOnlyInComments = (text: string) => boolean;
 
 const LINE_END = /\r\n?|\n/;
@@ -20,12 +20,12 @@ const REFUSED: Readonly<Record<string, string>> = {
   "0000feff": `it is in UTF-32; ${SAVE_AS_UTF8}`,
 };
 
-/** Matches a character of UTF-8 that has several bytes, in bytes that were read as Latin-1. */
+/** Matches a multi-byte UTF-8 sequence in bytes that were decoded as Latin-1. */
 const UTF8_SEQUENCE = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
 const UNASSIGNED_IN_WINDOWS_1252 = /[\x81\x8d\x8f\x90\x9d]/;
 /**
- * Western words have few accented letters in a row, so a longer run is a word in a code page for another script. A row
- * of umlauts is exempt, because it is a common test value.
+ * Detects text in a non-Latin code page: Western words rarely have four accented letters in a row. A row of umlauts is
+ * exempt, because it is a common test value.
  */
 const OTHER_SCRIPT = /(?![äöüÄÖÜß]{4})[\xa1-\xff]{4}/;
 
@@ -49,14 +49,14 @@ export function decodeText(input: Uint8Array, isOnlyInComments?: IsOnlyInComment
   return text.replace(/^\ufeff+/, "");
 }
 
-/** UTF-8 may have a zero byte in a value, but only UTF-16 has control bytes in its first line. */
+/** A zero byte alone is no proof, as UTF-8 data may contain one. Only UTF-16 has control bytes in its first line. */
 function looksLikeUtf16(bytes: Buffer): boolean {
   if (!bytes.includes(0)) return false;
   const [firstLine = ""] = bytes.toString("latin1", 0, 4096).trimStart().split(LINE_END, 1);
   return !isUtf8(bytes) || /\p{Cc}/u.test(firstLine.replace(/[\t\x80-\x9f]/g, ""));
 }
 
-/** Line ends tell the byte order in any script. A text of one line is judged by the place of its zero bytes. */
+/** Detects the byte order from line ends, which works for any language, or from zero bytes if there is one line. */
 function byteOrderOf(bytes: Buffer): "little" | "big" {
   let lineEnds = 0;
   let zeros = 0;
@@ -79,7 +79,7 @@ function fromUtf16(bytes: Buffer, order: "little" | "big"): string {
   throw new EncodingError(`line ${line} has an incomplete character of UTF-16; ${SAVE_AS_UTF8}`);
 }
 
-/** Any bytes can be read as Windows-1252, so this refuses those that show signs of another encoding. */
+/** Any bytes decode as Windows-1252 without an error, so this rejects input that shows signs of another encoding. */
 function fromWindows1252(bytes: Buffer): string {
   const lines = bytes.toString("latin1").split(LINE_END);
   const isValid = (line: string): boolean => isUtf8(Buffer.from(line, "latin1"));

@@ -2,7 +2,7 @@
 
 const PLACEHOLDER = "{traceId}";
 
-/** A link appears in reports that are passed around, so it may neither run code nor hold a password. */
+/** Links appear in reports that people share, so a link must not run code or contain a password. */
 export function isTraceLink(template: string): boolean {
   const url = /^https?:\/\//i.test(template) ? URL.parse(template.replaceAll(PLACEHOLDER, "0")) : null;
   return url !== null && url.username + url.password === "" && template.includes(PLACEHOLDER);

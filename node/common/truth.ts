@@ -1,4 +1,4 @@
-// Reads the truth values in the flags and variables of tools that are written in Go.
+// Parses boolean values in the flags and environment variables of tools that are written in Go.
 
 /** Takes the words of Go's `strconv.ParseBool`, in any case. Returns null for any other text. */
 export function truthOf(text: string): boolean | null {

@@ -42,12 +42,12 @@ export function describePlan(plan: Plan, basePath = ""): Description {
   };
 }
 
-/** Formats a description as one line for the plan and one line per scenario. The first names the file, if any. */
+/** Formats a description as one line for the plan and one line per scenario. The first line names `file`, if given. */
 export function descriptionText(file: string | null, description: Description): string {
   const { name, basePath, minLoadThreads, scenarios, iterations, durationMs: lengthMs } = description;
   const first = description.targets.find(isHttpTarget);
   const targets = description.targets.map((target) => (target === first ? target + basePath : target));
-  // A script computes its URLs while it runs.
+  // A script has no targets to list, because it computes its URLs while it runs.
   const against = targets.length === 0 ? "" : ` against ${targets.join(", ")}`;
   const total = iterations === null ? "" : `, ${iterations} iterations`;
   const count = scenarios.length === 1 ? "1 scenario" : `${scenarios.length} scenarios`;

@@ -1,4 +1,4 @@
-// Recognises what users give loadswarm although it cannot run it, and says what to do instead.
+// Recognises inputs that loadswarm cannot run as given, and tells the user what to do instead.
 
 import { LoadswarmError } from "../common/errors.ts";
 import { isScriptFile } from "../common/script-file.ts";
@@ -8,7 +8,7 @@ import { LOADER_TOOLS } from "./tools.ts";
 
 interface Foreign {
   readonly name?: RegExp;
-  /** No valid plan matches this, because it asks for text at the start of the file or of a line. */
+  /** Matches the file's content. It is anchored to the start of the file or a line, so that no valid plan matches. */
   readonly text?: RegExp;
   /** Completes the sentence "FILE is …". */
   says(file: string): string;
@@ -53,7 +53,7 @@ const FOREIGN: readonly Foreign[] = [
   },
 ];
 
-/** These begin zip, gzip, PDF and JPEG files, whose first bytes need not have a control character. */
+/** The signatures of zip, gzip, PDF and JPEG files, whose first bytes may contain no control character. */
 const MAGIC = /^(?:PK\x03\x04|\x1f\x8b|%PDF-|\xff\xd8\xff)/;
 
 /** @throws LoadswarmError PLAN_INVALID, with one sentence that says what the input is and what to do */
@@ -67,18 +67,18 @@ function whatIs(input: Input, sources: readonly Source[]): string | null {
   if (input.isFolder) return "a folder; name the plan, script or Artillery file in it";
   const head = input.head().toString("latin1");
   if (head === "" || sources.some((source) => source.isArchive?.(input.head()))) return null;
-  // A recorded script holds binary request bodies in its strings.
+  // A k6 script from a recorder may have binary request bodies in its strings, so it is not rejected as binary.
   const isRecorded = isScriptFile(input.name) && /^[^\0-\x08]*\bimport\b[^\0-\x08]*["']k6/.test(head);
   if (!isRecorded && isBinary(head)) return "a binary file; give a URL, or a plan, script or Artillery file as text";
-  // Without its byte order mark and its zero bytes, the ASCII in UTF-16 reads as it does in the other encodings.
+  // Strip zero bytes and the byte order mark, so that the patterns also match ASCII text in UTF-16.
   const text = head.replaceAll("\0", "").replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, "");
-  // A script may hold any text in its strings.
+  // Skip most patterns for source code, because its strings may contain any text.
   const isCode = LOADER_TOOLS.all().some((tool) => tool.traits.hasCode && tool.hasFile?.(input.name));
   const candidates = isScriptFile(input.name) ? [GATLING] : isCode ? [] : FOREIGN;
   return candidates.find((each) => each.name?.test(input.name) || each.text?.test(text))?.says(input.shownName) ?? null;
 }
 
-/** Text in UTF-16 has zero bytes too, and any other byte after a byte order mark. */
+/** UTF-16 is excluded, because such text contains zero bytes and may contain any other byte too. */
 function isBinary(head: string): boolean {
   if (MAGIC.test(head) || head.startsWith("ustar", 257)) return true;
   const isUtf16 = /^(?:\xff\xfe|\xfe\xff|(?:[\t-~]\0){2}|(?:\0[\t-~]){2})/.test(head);

@@ -20,7 +20,7 @@ import { LOADER_TOOLS } from "./tools.ts";
 export interface Caller {
   readonly env?: Environment;
   readonly origin?: Origin;
-  /** The command line of another tool names the kind of its source, which then takes any input. */
+  /** Forces the kind of source instead of detecting it. Commands that imitate another tool's command line set this. */
   readonly kind?: string;
   /** If this is set, a test that has code is refused with this message before any of the code runs. */
   readonly scriptRefusal?: string | null;

@@ -14,14 +14,14 @@ import { parseZones } from "./options/zones.ts";
 type Written = Record<string, unknown>;
 export type Document = Written & { scenarios: Record<string, Written> };
 
-/** These keys of a scenario belong to its executor, and go when it is replaced. */
+/** The keys of a scenario that belong to its executor. They are removed when the executor is replaced. */
 const EXECUTOR_KEYS = [
   ["executor", "duration", "stages", "maxDuration", "iterations"],
   ["rate", "startRate", "timeUnit", "preAllocatedVUs", "maxVUs"],
   ["vus", "startVUs", "gracefulRampDown"],
 ].flat();
 
-/** Returns the executor of `vus` users that start at `spawnRate` per second. The length includes the ramp, as in Locust. */
+/** Returns an executor that starts `vus` users at `spawnRate` per second. `lengthMs` includes the ramp, as in Locust. */
 export function usersOf(vus: number, spawnRate: number | null, lengthMs: number): Written {
   if (spawnRate === null) return { executor: "constant-vus", vus, duration: formatDuration(lengthMs) };
   const rampMs = Math.round((vus / spawnRate) * 1000);
@@ -98,7 +98,7 @@ function stretched(durationMs: number, factor: number): number | string {
   return isForever(durationMs) ? FOREVER : durationMs * factor;
 }
 
-/** A ramp runs as written up to its peak, and then holds that. A fixed number of iterations stays as it is. */
+/** Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged. */
 function holdForever(document: Document, { scenarios }: Plan): void {
   const timed = scenarios.filter(({ executor }) => !("iterations" in executor));
   if (timed.length === 0)
@@ -120,7 +120,7 @@ function holdForever(document: Document, { scenarios }: Plan): void {
   }
 }
 
-/** Ends the scenarios that have no end at `lengthMs` of the run. Their ramps keep their speed. */
+/** Makes each endless scenario end `lengthMs` after the start of the run. Ramps keep their speed. */
 function endAfter(document: Document, { scenarios }: Plan, lengthMs: number): void {
   for (const scenario of scenarios.filter(({ executor }) => isForever(executorDurationMs(executor)))) {
     const written = document.scenarios[scenario.name]!;
@@ -150,7 +150,7 @@ function stretchAll(document: Document, { scenarios }: Plan, lengthMs: number): 
   }
 }
 
-/** The scenarios then run side by side, like Locust's user classes, and share the users as they shared the load. */
+/** Applies --vus. All scenarios run at once, like Locust's user classes, and get users in proportion to their load. */
 function replaceByUsers(
   document: Document,
   plan: Plan,
@@ -178,7 +178,7 @@ export function replaceExecutors(
   { scenarios }: Plan,
   executorOf: (weights: readonly number[], index: number) => Written,
 ): void {
-  // Rates and users cannot be compared, so a plan that has both shares its load equally.
+  // A rate cannot be compared with a number of users, so if the plan has both, all scenarios get equal weights.
   const isMixed = new Set(scenarios.map(({ executor }) => "curve" in executor)).size > 1;
   const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
   for (const [i, { name }] of scenarios.entries()) {
@@ -249,12 +249,12 @@ function overrideLocalAddresses(document: Document, list: string): void {
     const hint = "Write --local-ips 10.0.0.2,10.0.0.5-10.0.0.9,10.0.1.0/24.";
     throw usageError("--local-ips must be addresses, ranges or CIDR blocks", hint);
   }
-  // A k6 script has already taken the flag as its option `localIPs`.
+  // For a k6 script, the flag has already been applied as the option `localIPs`.
   if ((document["script"] as { options?: Written } | undefined)?.options?.["localIPs"] !== undefined) return;
   if (toolOfDocument(document).traits.hasCode)
     throw usageError("--local-ips is only for URLs, plans and k6 scripts", "Leave it out.");
   const defaults = (document["defaults"] ??= {}) as Written;
-  // The settings of a scenario replace those under `defaults` as a whole.
+  // A scenario's `http` replaces `defaults.http` as a whole, so set the addresses in both.
   for (const owner of [defaults, ...Object.values(document.scenarios).filter((scenario) => "http" in scenario)])
     owner["http"] = { ...(owner["http"] as Written | undefined), localAddresses: list.split(",") };
 }

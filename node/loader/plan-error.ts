@@ -7,7 +7,7 @@ export class PlanError extends LoadswarmError {
   readonly file: string;
   readonly faults: readonly PlanDiagnostic[];
 
-  /** `refusal` is given if the plan is valid, and a swarm does not run it. */
+  /** `refusal` is given if the plan is valid but the swarm refuses to run it. */
   constructor(file: string, faults: readonly PlanDiagnostic[], cause?: unknown, refusal?: { readonly hint: string }) {
     const count = countOf(faults) === 1 ? "1 error" : `${countOf(faults)} errors`;
     super(

@@ -1,4 +1,4 @@
-// Words the notice that a proxy in the environment is not used, as it would be by curl.
+// Warns that a proxy variable in the environment is ignored, although curl would use it.
 
 import type { Plan } from "../plan/types.ts";
 

@@ -1,4 +1,4 @@
-// Turns the proxy variables into the `proxies` of a plan, so that every agent uses the same.
+// Turns the proxy variables into the `proxies` of a plan, so that every agent uses the same proxies.
 
 import { invalidConfig } from "../common/errors.ts";
 import { loginFileOf } from "../engine/base/network.ts";
@@ -12,20 +12,20 @@ export interface ReadProxies {
   readonly proxies: Proxies;
   /** The files with the credentials, by their names in the plan. */
   readonly logins: Record<string, Uint8Array>;
-  /** Names the variables that apply, and their proxies. */
+  /** A text for the user that names the variables in use and their proxies. */
   readonly text: string;
 }
 
 /**
- * In place of each URL, `variables` has the name of the variable that holds it. Returns null if no proxy applies.
- * @throws LoadswarmError CONFIG_INVALID, which does not repeat the URL, because that may hold a password
+ * `variables` maps each scheme to the name of the variable that holds its proxy URL. Returns null if no proxy applies.
+ * @throws LoadswarmError CONFIG_INVALID, without the URL, which may contain a password
  */
 export function readProxies(
   plan: Plan,
   variables: Proxies,
   env: Readonly<Record<string, string | undefined>>,
 ): ReadProxies | null {
-  // The targets of a script are known only when it runs, and a flow reaches none but its own.
+  // A script may need any scheme, because its URLs are known only at run time. A flow reaches only the plan's targets.
   const needed = plan.hasCode
     ? SCHEMES.filter((scheme) => variables[scheme] !== undefined)
     : plan.targets.flatMap((target) => proxiedSchemeOf(variables, new URL(target)) ?? []);

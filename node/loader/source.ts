@@ -1,4 +1,4 @@
-// Defines what a kind of test, such as a plan or a k6 script, gives the loader and gets from it.
+// Defines the interface between the loader and each kind of test, such as a plan or a k6 script.
 
 import type { Diagnostic } from "../common/diagnostic.ts";
 import type { LogLine } from "../engine/base/resources.ts";
@@ -18,7 +18,7 @@ export type Warning = Omit<Diagnostic, "severity" | "code">;
 
 export interface Context {
   readonly options: SourceValues;
-  /** The variables of the process, without those of the option `env`. */
+  /** The environment variables of the process, without those given with --env. */
   readonly env: Environment;
   readonly origin: Origin;
   warn(warning: string | Warning): void;
@@ -30,26 +30,26 @@ export interface Context {
 
 export interface Read {
   readonly loaded: LoadedPlan;
-  /** A copy of the loaded document, to which the options that are particular to its kind have been applied. */
+  /** A copy of the loaded document, with the options that are specific to this kind of test applied. */
   readonly document: Document;
 }
 
-/** Throws a `LoadswarmError` for what is wrong with the input, which the loader turns into diagnostics. */
+/** Reads a test. For invalid input it throws a `LoadswarmError`, which the loader turns into diagnostics. */
 export type Reader = (input: Input, context: Context) => Read | Promise<Read>;
 
-/** One form in which users bring a test of some tool. */
+/** One kind of input that a tool accepts, such as a URL or a script file. */
 export interface Source {
   readonly kind: string;
-  /** Completes the sentence "--option is only for …" about an input of another kind. */
+  /** Names this source in the error "--option is only for …", which is shown when `input` is of another kind. */
   noun(input: Input): string;
   readonly options: readonly OptionSpec[];
-  /** The one source without this takes what no other recognises. */
+  /** Exactly one source omits this method. That source is the fallback for input that no other source recognises. */
   recognises?(input: Input): boolean;
   /** Returns true for the first bytes of a binary file that the source reads. */
   isArchive?(head: Uint8Array): boolean;
   /**
-   * Applies the tool's own rules to the proxy variables. In place of each URL, the result has the name of the variable
-   * that holds it. A source without this uses none of them.
+   * Applies the tool's own rules to the proxy variables. The result maps each scheme to the name of the variable that
+   * holds its proxy URL. A source without this method ignores proxy variables.
    */
   proxiesIn?(env: Environment): Proxies;
   /** The code of a source is loaded only when a test needs it. */

@@ -1,4 +1,4 @@
-// Finds which `subscribe` steps of a plan divide messages among them, and which `publish` steps they must hear.
+// Groups a plan's `subscribe` steps that share messages, and finds the `publish` steps that each group must receive.
 
 import { PROTOCOLS } from "./protocols/protocols.ts";
 import type { PlannedRequest } from "./requests.ts";
@@ -6,13 +6,13 @@ import type { MessageStep, RequestStep } from "./types.ts";
 
 /** An audience is one `subscribe` step whose VUs each get every message, or all steps of a queue group. */
 export interface Audience {
-  /** These are in the order of the plan. */
+  /** The `subscribe` steps, in the order of the plan. */
   readonly members: readonly PlannedRequest[];
-  /** This template names the group, and is null if the subscribers do not share the messages. */
+  /** The template for the name of the queue group, or null if every subscriber gets every message. */
   readonly group: string | null;
-  /** All messages of these steps are for the audience. */
+  /** The `publish` steps whose messages must all reach this audience. */
   readonly publishers: readonly PlannedRequest[];
-  /** The plan does not show whether messages of these steps are, because a variable or the broker routes them. */
+  /** The `publish` steps whose messages may reach this audience, depending on a variable or the broker's routing. */
   readonly possiblePublishers: readonly PlannedRequest[];
 }
 
@@ -32,7 +32,7 @@ export function audiencesOf(planned: readonly PlannedRequest[]): Audience[] {
   const all = planned.filter(({ step }) => step.method === "PUBLISH");
   let sets: PlannedRequest[][] = [];
   for (const next of planned.filter(({ step }) => step.method === "SUBSCRIBE")) {
-    // Targets may be the servers of one cluster. If they are not, the sums of both are right all the same.
+    // Ignore targets here, because they may be servers of one cluster. If they are not, the totals are still right.
     const group = groupOf(next.step);
     const competes = (other: PlannedRequest): boolean =>
       group !== null && groupOf(other.step) === group && all.some((one) => covers(next, one) && covers(other, one));
@@ -51,7 +51,7 @@ export function audiencesOf(planned: readonly PlannedRequest[]): Audience[] {
   });
 }
 
-/** Returns true if each VU of a step has a group that no other VU of the step has. */
+/** Returns true if the template gives each VU a different group name. */
 export function isGroupPerVu(group: string): boolean {
   return /\{\{\s*(?:vu|uuid)\s*\}\}/.test(group);
 }

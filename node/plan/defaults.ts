@@ -30,7 +30,7 @@ export const DEFAULTS = {
   timeoutMs: 30_000,
   /** By default a threshold may abort the run from the very start, as in k6. */
   delayAbortEvalMs: 0,
-  /** The target's metrics are scraped at this interval. A shorter one makes its CPU figure coarse, which counts ticks. */
+  /** The interval for scraping the target's metrics. CPU time is counted in ticks, so a shorter interval is less exact. */
   observeIntervalMs: 1_000,
 } as const;
 
@@ -66,22 +66,22 @@ export const LIMITS = {
   fields: 100,
   /** The maximum number of columns of a table that travels as a file. */
   fileFields: 1_000,
-  /** Every step gets its own copy of the default headers and parameters, so this bounds what they add up to. */
+  /** Limits the characters that default headers and parameters add to all steps. Each step gets its own copy. */
   defaultsChars: 16_777_216,
-  /** No loop has more rounds, whatever a response says. */
+  /** The maximum number of rounds of a loop, even if the count comes from a response. */
   loopRounds: 1_000_000_000,
   /** The maximum number of branches of one `choose`, and of steps that run in `parallel`. */
   branches: 1_000,
   /** The maximum number of characters in one condition, or between one pair of braces. */
   expressionLength: 2_000,
-  /** The maximum number of characters in the value of a variable, which is that of bytes in a body that is kept. */
+  /** The maximum number of characters in a variable's value. It equals the byte limit for a kept response body. */
   valueLength: 16_777_216,
   randomStringLength: 65_536,
   thresholds: 1_000,
   /** The maximum number of files that travel with a plan or script. */
   files: 1_000,
   hosts: 1_000,
-  /** A script may declare this many metrics. Each has a series that overflow never folds. */
+  /** The maximum number of custom metrics of a script. Each keeps a series of its own even after series overflow. */
   customMetrics: 1_000,
   /** The maximum number of variables in a script's `__ENV`. */
   variables: 1_000,
@@ -100,7 +100,7 @@ export const LIMITS = {
   regexLength: 500,
   minAgents: 100_000,
   zones: 100,
-  /** An agent's `--zone` cannot be longer. */
+  /** The maximum length of a zone's name, which is also the limit for an agent's `--zone`. */
   zoneLength: 100,
   /** The maximum number of VUs of one scenario across the whole swarm. */
   vus: 10_000_000,

@@ -19,7 +19,7 @@ export function fileReferences(document: string): FileReference[] {
   return [...tableFiles(values["data"]), ...tlsFiles(values["tls"]), ...bodyFiles(values)];
 }
 
-/** Returns true if the rows of a table may name more files, which are known only once the tables have been read. */
+/** Returns true if the client certificate is a template, so that table rows may name more files to read. */
 export function hasIdentityRows(document: string): boolean {
   return document.includes('"tls"') && identityTemplates((JSON.parse(document) as Values)["tls"]).length > 0;
 }
@@ -44,7 +44,7 @@ export function* tlsFiles(tls: unknown): Generator<FileReference> {
 function* bodyFiles(document: Values): Generator<FileReference> {
   for (const [at, step] of writtenSteps(document)) {
     if (typeof step["bodyFile"] === "string") yield { kind: "body", name: step["bodyFile"], path: [...at, "bodyFile"] };
-    // The message of a gRPC call is a map of its own fields, one of which may be called `file`.
+    // Skip `message` in a gRPC call, because a protobuf field may be named `file` without referring to a file.
     const payloads = (step["grpc"] === undefined ? ["body", "send", "message"] : ["body"]).map(
       (key): [Path, unknown] => [[key], step[key]],
     );

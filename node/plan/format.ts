@@ -10,16 +10,16 @@ export interface Format {
   readonly target: "required" | "optional" | "none";
   /** The scenarios have steps, so all names and tags are known before the run. */
   readonly hasSteps?: true;
-  /** A command writes the document and users never do, so it has no `{{ env.NAME }}` and gets no warnings. */
+  /** The document is generated, not written by a user, so it has no `{{ env.NAME }}` and gets no warnings. */
   readonly isGenerated?: true;
   /** Describes the key of the document that holds the tool's own settings. */
   readonly own?: {
     readonly key: string;
-    /** These keys below it may use `{{ env.NAME }}`. */
+    /** The settings under `key` that may use `{{ env.NAME }}`. */
     readonly settings?: readonly string[];
-    /** These keys below it are durations, so a number without a unit gets a warning. */
+    /** The settings under `key` that are durations. A number without a unit gets a warning there. */
     readonly durations?: readonly string[];
-    /** Is called if the key is valid. Returns the fields of the plan that it stands for. */
+    /** Converts the settings under `key` into fields of the plan. Called only if the settings are valid. */
     read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<Plan>;
     /** Returns the entries of `Plan.files` that the key refers to. */
     filesOf?(plan: Plan): (readonly [name: string, path: Path])[];

@@ -33,7 +33,7 @@ export type ParsedPlan =
       readonly plan: Plan;
       /** The canonical JSON. Every agent parses it to the same plan and the same document. */
       readonly document: string;
-      /** The warnings name what is valid but probably not meant. */
+      /** Warnings about settings that are valid but probably unintended. */
       readonly warnings: PlanDiagnostic[];
       /** The base path of the target, if it has one. It is already part of the URLs in the plan and the document. */
       readonly basePath?: string;
@@ -85,7 +85,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   const environment = environmentOf(value, options.env);
   const unset = format.isGenerated ? [] : fillSettings(value, environment, format);
   if (unset.length > 0) return failed(unset);
-  // Such a test has no steps to move, so its target is simply replaced.
+  // A format with an optional target has no steps to rewrite, so --target simply replaces the document's target.
   if (format.target === "optional" && options.target !== undefined) delete value["target"];
   const chosen = chooseTarget(value, format.target === "none" ? {} : options);
   const written = validate(chosen.values, tool, environment);

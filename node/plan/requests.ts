@@ -29,7 +29,7 @@ export function requestsOf({ scenarios }: Pick<Plan, "scenarios">): PlannedReque
   return allRequestsOf({ scenarios });
 }
 
-/** Returns the requests of `requestsOf`, followed by those of setup and teardown. */
+/** Returns the request steps of all scenarios, followed by the request steps of setup and teardown. */
 export function allRequestsOf(plan: Flows): PlannedRequest[] {
   const requests: PlannedRequest[] = [];
   const add = (scenario: Scenario, scenarioIndex: number, key: "vuSetup" | "flow", at: Path): void => {
@@ -45,8 +45,8 @@ export function allRequestsOf(plan: Flows): PlannedRequest[] {
 }
 
 /**
- * Returns the built-in tags that all results of a step have. Their values are always reserved. The tag `group` is one
- * of `step.tags`, because the user sets it.
+ * Returns the built-in tags that all results of a step have. Series overflow never merges their values into
+ * `__other__`. The tag `group` is in `step.tags` instead, because the user sets it.
  */
 export function builtInTags(scenario: Pick<Scenario, "name">, step: RequestStep): Tags {
   return { scenario: scenario.name, name: step.name, protocol: step.protocol, method: step.method };
@@ -62,7 +62,7 @@ export function scenarioTags(scenario: Scenario): Tags {
   return { ...constantTags(scenario), scenario: scenario.name };
 }
 
-/** Returns, by the name of the tag, the values that overflow must keep: those of selectors and of constant tags. */
+/** Returns, for each tag, the values never merged into `__other__`: constants and values that thresholds select. */
 export function reservedValues(plan: Plan): ReadonlyMap<string, ReadonlySet<string>> {
   const reserved = new Map<string, Set<string>>();
   const written = [

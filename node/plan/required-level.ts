@@ -3,7 +3,7 @@
 import { newFeaturesOf } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
-/** Every plan needs this level, which is that of the previous release. Older agents may not join a swarm. */
+/** The lowest protocol level, which is the previous release's. Older agents may not join a swarm. */
 export const MIN_PROTOCOL_LEVEL = 3;
 
 /** A feature is something in a plan that agents below `level` would refuse, or would send or check wrongly. */
@@ -14,7 +14,7 @@ export interface Feature {
   isUsedBy(plan: Plan): boolean;
 }
 
-/** The plan does not show what its code uses, so the loader lists these under `script.uses`. */
+/** Features that a script's code may use. The plan does not show them, so the loader lists them in `script.uses`. */
 const SCRIPT_FEATURES = [
   "async-metric-context",
   "http.query()",
@@ -26,7 +26,7 @@ const SCRIPT_FEATURES = [
 ] as const;
 export type ScriptFeature = (typeof SCRIPT_FEATURES)[number];
 
-/** A feature stands here for as long as its level is above `MIN_PROTOCOL_LEVEL`. */
+/** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
   { name: "trace", level: 4, isUsedBy: (plan) => plan.trace !== undefined },
   { name: "a new kind of test", level: 4, isUsedBy: (plan) => plan.isNewKind === true },

@@ -1,4 +1,4 @@
-// Answers the questions whose answers a script's init code has put into the plan. They can be asked of any plan.
+// Reads the settings that a script's init code has put into the plan. For other plans, these return empty values.
 
 import type { Plan, ScriptSettings } from "./types.ts";
 
@@ -24,7 +24,7 @@ export function bundleOf({ script }: Settings): string | null {
   return script?.bundle ?? null;
 }
 
-/** Returns what the code of a test uses that agents of the previous release lack. */
+/** Returns the features that a script uses and that agents of the previous release lack. */
 export function newFeaturesOf({ script }: Pick<Plan, "script">): readonly string[] {
   return script?.uses ?? [];
 }

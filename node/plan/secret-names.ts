@@ -2,7 +2,7 @@
 
 import type { Plan } from "./types.ts";
 
-/** Returns the names in the plan's steps, `tls` and proxies. A script asks for its secrets only as it runs. */
+/** Returns the secrets named in steps, `tls` and proxies. A script's secrets are known only at run time. */
 export function secretNames({ tls, proxy, proxies = {}, secrets = [] }: Plan): string[] {
   const texts = [tls?.ca, tls?.cert, tls?.key, tls?.pfx, tls?.passphrase, proxy, ...Object.values(proxies)].join("\n");
   const ofSettings = Array.from(texts.matchAll(/\{\{\s*secret\.([\w.-]+)\s*\}\}/g), ([, name]) => name!);

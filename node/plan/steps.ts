@@ -81,8 +81,8 @@ export function phaseScenario(
 }
 
 /**
- * Estimates the requests of an average iteration. It takes a condition to hold half of the time, and a loop of unknown
- * length to have one round.
+ * Estimates the requests of an average iteration. It assumes that each condition holds half of the time, and that a
+ * loop of unknown length has one round.
  */
 export function averageRequests(flow: readonly Step[]): number {
   return flow.reduce((sum, step) => sum + requestsOfStep(step), 0);

@@ -7,11 +7,11 @@ import type { Traits } from "./types.ts";
 export interface PlanTool {
   /** The value of `Plan.kind`. */
   readonly kind: string;
-  /** What messages call one such test. An "s" must make its plural. */
+  /** The noun for this kind of test in messages. Appending "s" must give its plural. */
   readonly noun: string;
-  /** The parser copies these into every plan of this kind. */
+  /** The parser copies these traits into every plan of this kind. */
   readonly traits: Traits;
-  /** Returns true if a plan document is of this kind. The last row of the table that says so takes it. */
+  /** Returns true if a plan document is of this kind. If several tools match, the last in tools/table.ts wins. */
   hasDocument(document: Readonly<Record<string, unknown>>): boolean;
   /** Says how the plan document is validated and read. */
   format(): Format;

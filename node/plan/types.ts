@@ -1,12 +1,12 @@
 // Defines the types of a parsed plan. They are plain data, and every field name includes its unit.
 
-/** What the rest of the program must know about a test of any tool. A plan of flows has none of these. */
+/** Properties of a kind of test that tool-independent code needs to know. A plan of flows sets none of them. */
 export interface Traits {
-  /** The test holds code of the user, so only agents that allow scripts run it. */
+  /** The test contains the user's code, so only agents that allow scripts run it. */
   readonly hasCode?: true;
-  /** That code is JavaScript, which runs in the load threads of a sandbox. */
+  /** The test's code is JavaScript, which runs in the load threads of a sandbox process. */
   readonly runsInSandbox?: true;
-  /** Only agents that were given this program, by the flag of that name, run the test. */
+  /** The external program that the test needs. Only agents started with the flag of that name run the test. */
   readonly program?: string;
   /** The code can ask for the number of its iteration, which is unique in the swarm. */
   readonly numbersIterations?: true;
@@ -14,13 +14,13 @@ export interface Traits {
   readonly countsAsK6?: true;
   /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
   readonly tagsTrafficByIteration?: true;
-  /** The number of VUs is decided while the run lasts, so only the agents know what was planned. */
+  /** The number of VUs is decided at run time, so only the agents know how many were planned. */
   readonly hasLiveVus?: boolean;
   /** The processes of the test exchange messages with the command that follows the run. */
   readonly hasMessages?: boolean;
   /** The VUs may all stop before their time is over, which ends the run. */
   readonly mayEndEarly?: boolean;
-  /** The load cannot be scaled while the run lasts. */
+  /** The load cannot be scaled during the run. */
   readonly hasFixedLoad?: true;
   /** Agents of the previous release do not know this kind of test. */
   readonly isNewKind?: true;
@@ -47,15 +47,15 @@ export interface Plan extends Traits {
   /** The protobuf types that the plan's gRPC calls need. */
   readonly protos?: Descriptor;
   readonly thresholds: readonly Threshold[];
-  /** The files of the run, by the name that the plan or the script uses. Their bytes travel apart from the plan. */
+  /** The run's files, by the name that the plan or script uses. Their content is sent separately from the plan. */
   readonly files?: Readonly<Record<string, BlobRef>>;
-  /** The scenarios of a plan with a script run its exported functions. They have no steps, and the plan no targets. */
+  /** Present for a script. The scenarios then call its exported functions, and there are no steps or targets. */
   readonly script?: ScriptSettings;
   /** One agent runs these steps before the load starts. Their captures are visible in every flow. */
   readonly setup?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
   readonly teardown?: readonly Step[];
-  /** A test whose own processes run a setup or a teardown has the limit of that phase here. */
+  /** The timeouts of setup and teardown, for a test whose own child processes run these phases. */
   readonly phaseTimeoutsMs?: { readonly setup?: number; readonly teardown?: number };
   /** The HTTP settings of setup and teardown. */
   readonly phaseHttp?: HttpSettings;
@@ -66,7 +66,7 @@ export interface Plan extends Traits {
   readonly tls?: TlsSettings;
   /** The URL of an HTTP proxy through which all HTTP requests go. It may contain secrets. */
   readonly proxy?: string;
-  /** These apply only without `proxy`. */
+  /** The proxy for each scheme. Ignored if `proxy` is set. */
   readonly proxies?: Proxies | undefined;
   /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
   readonly hosts?: Readonly<Record<string, string>>;
@@ -82,7 +82,7 @@ export interface Zone {
   readonly weight: number;
 }
 
-/** Names the content of a file. The plan's hash, and so an operator's signature, covers the content through it. */
+/** Identifies a file's content by hash, so that the plan's hash and an operator's signature also cover the file. */
 export interface BlobRef {
   /** The hash is written as 64 lower-case hexadecimal digits. */
   readonly sha256: string;
@@ -97,12 +97,12 @@ export interface ScriptSettings {
   readonly bundle: string;
   /** The variables of `__ENV`. */
   readonly env: Readonly<Record<string, string>>;
-  /** The timeouts are absent if the script does not export the function. */
+  /** Each timeout is absent if the script does not export that function (`setup` or `teardown`). */
   readonly setupTimeoutMs?: number;
   readonly teardownTimeoutMs?: number;
   /** If true, agents keep every sample for the command that follows the run. */
   readonly samples?: boolean;
-  /** What the code uses that agents of the previous release lack. */
+  /** The features that the script uses and that agents of the previous release lack. */
   readonly uses?: readonly string[];
   /** The metrics that the init code declares. A script can record no others, as in k6. */
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
@@ -114,7 +114,7 @@ export type ProxiedScheme = "http" | "https" | "ws" | "wss";
 
 /** Gives the URL of a proxy for each scheme of a target, as the proxy variables do. */
 export interface Proxies extends Readonly<Partial<Record<ProxiedScheme, string | undefined>>> {
-  /** These hosts are reached directly. It has the syntax that NO_PROXY has in Go. */
+  /** The hosts that are reached without a proxy, in the syntax that Go accepts for NO_PROXY. */
   readonly except?: string | undefined;
   /** If false, `localhost` and loopback addresses are reached directly. */
   readonly loopback?: boolean;
@@ -145,7 +145,7 @@ export interface Descriptor {
   readonly nested: Readonly<Record<string, unknown>>;
   /** The other methods in the .proto files, which are suggested when a method name is misspelt. */
   readonly others?: readonly string[];
-  /** The types of the other methods are asked from the target. */
+  /** If true, the types of methods missing from `nested` are fetched from the target by server reflection. */
   readonly reflect?: true;
 }
 
@@ -166,7 +166,7 @@ export interface Scenario {
   /** Only `vuSetup` reads these tables, so they need a row for each VU instead of each iteration. */
   readonly vuTables?: readonly string[];
   readonly http?: HttpSettings;
-  /** These templates are the scenario's own tags, which its steps have too. The field is absent if there are none. */
+  /** The templates of the scenario's tags, which its steps inherit. Absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;
   /** The function of the plan's script that an iteration calls. `flow` is then empty. */
   readonly exec?: string;
@@ -174,7 +174,7 @@ export interface Scenario {
   readonly env?: Readonly<Record<string, string>>;
   /** A VU starts an iteration at most once in this time, as with Locust's `constant_pacing`. */
   readonly pacingMs?: number;
-  /** The VUs of a child process take numbers from this many pools, for the rows and counters of their tool. */
+  /** The number of sequences, the pools from which a child process's VUs take unique row numbers and counters. */
   readonly sequences?: number;
 }
 
@@ -212,11 +212,11 @@ export interface ArrivalRateExecutor {
   readonly curve: RateCurveSpec;
   /** The maximum number of iterations in flight across the swarm. If null, only each agent's own limit applies. */
   readonly maxVUs: number | null;
-  /** The number of VUs across the swarm that take turns, each on its own connection. It equals `maxVUs` if set. */
+  /** The number of VUs across the swarm, which take turns and have one connection each. If set, `maxVUs` equals it. */
   readonly connections?: number;
   /** An arrival that is later than this is made up gradually. The field is absent unless the plan sets it. */
   readonly lateLimitMs?: number;
-  /** If any stage has a `maxVUs`, this has the limit of every stage and its end since the start of the scenario. */
+  /** Each stage's `maxVUs` and its end, counted from the scenario's start. Absent if no stage sets `maxVUs`. */
   readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];
   /** The arrivals with these numbers come at random intervals. The bounds may be fractional. */
   readonly poisson?: readonly (readonly [from: number, to: number])[];
@@ -236,13 +236,13 @@ export interface ConstantVusExecutor {
 
 export interface RampingVusExecutor {
   readonly kind: "ramping-vus";
-  /** If true, the number of VUs changes when the ramp reaches the next whole number, as in k6, and not halfway there. */
+  /** If true, a ramp's VU count changes on reaching the next whole number, as in k6, instead of being rounded. */
   readonly truncates?: boolean;
   readonly startVUs: number;
   readonly stages: readonly {
     readonly durationMs: number;
     readonly target: number;
-    /** The number of VUs does not change linearly, but by `vus` at the start of the stage and then at an interval. */
+    /** If set, the VU count changes by `vus` at the start of the stage and then every `everyMs`, instead of linearly. */
     readonly steps?: { readonly vus: number; readonly everyMs: number };
   }[];
   readonly gracefulRampDownMs: number;
@@ -340,7 +340,7 @@ export type RequestStep =
   | SocketStep
   | MqttStep
   | { [P in MessageProtocol]: MessageStep<P> }[MessageProtocol];
-/** The steps of these protocols keep all that is particular to them in `message`. */
+/** The protocols whose steps keep all their protocol-specific settings in `message`. */
 export type MessageProtocol = "ws" | "sse" | "nats" | "amqp" | "kafka" | "redis";
 export type Protocol = RequestStep["protocol"];
 
@@ -357,7 +357,7 @@ export type AwsSigning = Readonly<
   Record<"region" | "service" | "accessKey" | "secretKey", string> & { sessionToken?: string }
 >;
 
-/** These generate and compress the body, and sign the request. The HMAC's key and all of `aws` and `digest` are templates. */
+/** Options to generate or compress the body and to sign the request. `hmac.key`, `aws` and `digest` hold templates. */
 export interface BodyOptions {
   readonly sizeBytes?: number;
   readonly coding?: Coding;
@@ -407,7 +407,7 @@ interface Request {
   readonly body: string | null;
   /** Decides how variable values are escaped in the body. The default is "text". */
   readonly bodyFormat?: BodyFormat;
-  /** `hasFields` is true for `form`, whose lists repeat a name. `charset` is null if the body is sent as UTF-8. */
+  /** `hasFields` is true for `form`, where a list value repeats the field. `charset` is null for UTF-8. */
   readonly textBody?: { readonly hasFields: boolean; readonly charset: string | null };
   /** These bytes are sent if `body` is null. */
   readonly payload?: Payload;
@@ -420,7 +420,7 @@ interface Request {
   readonly timeoutMs: number;
   readonly checks: readonly Check[];
   readonly captures: readonly Capture[];
-  /** A step that waits for a message skips those that fail one of these tests. */
+  /** A step that waits for a message skips every message that fails one of these checks. */
   readonly awaited?: readonly Check[];
   /** The step's driver records these metrics besides those of every request. */
   readonly records?: Readonly<Record<string, CustomMetricType>>;
@@ -435,13 +435,13 @@ export interface MessageSettings {
   readonly mqtt?: MqttSettings;
   /** Plain data whose type the protocol defines. All requests of a step get the same object. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** These are templates in a plan, and the texts that they gave in a request. */
+  /** In a plan these are templates. In a request they are the rendered strings. */
   readonly values?: Readonly<Record<string, string>>;
   /** The step has no body, and sends this many generated bytes instead. */
   readonly sizeBytes?: number;
-  /** The stamp of the delivery ledger overwrites the start of the payload, or replaces the marker in its text. */
+  /** Where the stamp that tracks delivery goes: over the start of the payload, or in place of `$STAMP` in the text. */
   readonly stamp?: "start" | "marker";
-  /** A request has this if its VU starts the next iteration at once, so that failing quickly would make it spin. */
+  /** Set if the VU starts its next iteration at once. The request then waits out a backoff, to avoid a busy loop. */
   readonly waitsForBackoff?: boolean;
   /** This is set if the step subscribes to `values.topic` instead of publishing to it. */
   readonly subscription?: SubscriptionSettings;
@@ -450,7 +450,7 @@ export interface MessageSettings {
 export interface SubscriptionSettings {
   /** If true, the step's subscribers divide the messages among them. Otherwise each of them gets every message. */
   readonly isShared: boolean;
-  /** True if the flow does nothing but subscribe, so that it would spin unless the step paused. */
+  /** True if the flow only subscribes. The step must then pause, or the VU would run a busy loop. */
   readonly pauses: boolean;
 }
 
@@ -489,7 +489,7 @@ export type Check = { readonly name: string; readonly isStrict?: boolean } &
     | { readonly kind: "body"; readonly contains: string }
     | { readonly kind: "header"; readonly header: string; readonly equals: string }
     | { readonly kind: "maxDuration"; readonly maxMs: number }
-    /** `expected` puts the matcher into words. */
+    /** `expected` describes the matcher in words, such as "is 2". */
     | { readonly kind: "match"; readonly source: Source; readonly matcher: Matcher; readonly expected: string }
     /** The condition is evaluated after the step's captures. */
     | { readonly kind: "condition"; readonly condition: string }
@@ -563,7 +563,7 @@ export type Comparison = "<" | "<=" | ">" | ">=" | "==" | "!=";
 export interface Threshold {
   /** The name of the metric, such as `http_req_duration`. */
   readonly metric: string;
-  /** The tags restrict the metric, as in k6's `metric{scenario:x}`. An empty value also selects what lacks the tag. */
+  /** The tags to select by, as in k6's `metric{scenario:x}`. An empty value also matches results without that tag. */
   readonly tags: Readonly<Record<string, string>>;
   /** This is present if the tag `zone` can only mean the agents' zone, because no step has a tag of that name. */
   readonly selectsAgents?: true;

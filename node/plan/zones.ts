@@ -6,7 +6,7 @@ import type { Plan } from "./types.ts";
 /** A message lists at most this many zones. */
 const MAX_LISTED = 10;
 
-/** Returns the zones without which the plan's load could not be sent, or one of its thresholds would have no data. */
+/** Returns the zones that a plan needs agents in: those with a share of the load, and those that thresholds select. */
 export function zonesNeededBy({ zones = [], thresholds }: Plan): string[] {
   const selected = thresholds.flatMap(({ selectsAgents, tags }) => (selectsAgents ? [tags["zone"]!] : []));
   return [...new Set([...zones.map(({ name }) => name), ...selected])];

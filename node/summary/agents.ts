@@ -1,4 +1,4 @@
-// Counts the agents of a run in the words that all outputs share.
+// Counts the agents of a run and formats the count, so that all outputs use the same wording.
 
 import type { Summary } from "../core/summary-type.ts";
 import { MAX_REFUSALS } from "../metrics/results.ts";
@@ -25,13 +25,13 @@ export function agentCountText(summary: Summary): string {
   return peak === planned ? counted(planned, "agent") : `up to ${counted(peak, "agent")} at once, ${planned} in all`;
 }
 
-/** Returns what follows a count of all agents that took part, which is nothing unless agents were replaced. */
+/** Returns a suffix such as " (up to 8 at once)" for the total of agents. It is empty unless agents were replaced. */
 export function peakNote(summary: Summary): string {
   const peak = peakAgents(summary);
   return peak === summary.agents.planned ? "" : ` (up to ${peak} at once)`;
 }
 
-/** Counts the agents in `some` entries of a summary's `list`. A full list may have left out more of them. */
+/** Counts the distinct agents in `some`, a subset of `list`. Adds "at least" if `list` may have been truncated. */
 export function listedAgentsText(list: readonly { agent: string }[], some = list): string {
   const text = counted(new Set(some.map(({ agent }) => agent)).size, "agent");
   return list.length < MAX_REFUSALS ? text : `at least ${text}`;

@@ -16,16 +16,16 @@ import {
 } from "./run-figures.ts";
 import { verdictOf } from "./verdict.ts";
 
-/** `last` means this many runs. More would tell the noise better, and would be older. */
+/** The baseline `last` uses this many runs. More runs would estimate the noise better, but would be older. */
 export const LAST_RUNS = 5;
-/** `last` looks for them among this many. A change that has lasted for nearly all of these becomes the baseline. */
+/** The baseline `last` searches this many runs. A change that has lasted for nearly all of them becomes the baseline. */
 export const SEARCHED_RUNS = 20;
-/** With fewer baselines, Student's t is so large that hardly any change would count, so its value for these is used. */
+/** With fewer baselines, Student's t for this many is used. The real value is so large that no change would count. */
 const ENOUGH_RUNS = 5;
-/** Fewer baselines say next to nothing by their spread. */
+/** With fewer baselines than this, their spread says almost nothing about the noise. */
 const MIN_RUNS_FOR_SPREAD = 3;
 
-/** Compares a run with those of `earlier` that are like it. Without `maxWorse`, which is in percent, it always passes. */
+/** Compares a run with the comparable runs in `earlier`. `maxWorse` is in percent, and if null the run cannot fail. */
 export function judge(summary: Summary, earlier: readonly Summary[], maxWorse: number | null): Baseline {
   const usable = earlier.filter((one) => whyUnlike(one, summary) === null);
   const { changes, notes } = changesAgainst(summary, usable);
@@ -54,13 +54,13 @@ function changesAgainst(summary: Summary, baselines: readonly Summary[]) {
   const earlier = baselines.map(figuresByKey);
   const pairs = [...figuresByKey(summary)]
     .map(([key, now]) => ({ key, now, before: earlier.flatMap((figures) => figures.get(key) ?? []) }))
-    // A step that never fails cannot raise a false alarm, so it must not widen the intervals of the other figures.
+    // Skip figures that are 0, such as a step without failures. Counting them would widen the other intervals.
     .filter(({ now, before }) => before.length > 0 && now.value > 0);
   const tail = FALSE_ALARMS / Math.max(1, pairs.length);
   const quantiles = new Map<number, number>();
   const quantile = (degrees: number): number =>
     quantiles.getOrInsertComputed(degrees, () => studentQuantile(tail, degrees));
-  // With so few baselines, only the differences between the seconds of two runs show more than the sampling error.
+  // With too few baselines for a spread, estimate the noise by comparing the runs second by second.
   const paired = baselines.length < MIN_RUNS_FOR_SPREAD ? baselines.flatMap((one) => compare(one, summary)) : [];
   const ofChance = new Set(paired.filter(({ isChance }) => isChance).map((one) => `${one.metric} ${one.statistic}`));
   const changes = pairs.map(({ key, now, before }) => {
@@ -78,7 +78,7 @@ function changeOf(now: Figure, earlier: readonly Figure[], quantile: (degrees: n
   const levels = earlier.map(({ level }) => level);
   const [count, centre] = [levels.length, mean(levels)];
   const isShare = metric.startsWith("http_req_failed");
-  // The run's own error is left out for a time, because a step that has become erratic would excuse itself by it.
+  // For durations, ignore this run's own error. Otherwise a step that became erratic would widen its own margin.
   const error = Math.max(mean(earlier.map(({ error }) => error)), isShare ? now.error : 0);
   const spread = count < 2 ? 0 : Math.sqrt(varianceOf(levels));
   const ofSpread = spread * quantile(Math.max(count, ENOUGH_RUNS) - 1);
@@ -104,13 +104,13 @@ function notesOnRuns(summary: Summary, earlier: readonly Summary[], usable: read
 }
 
 /**
- * Judges a run against the last runs of `history` that passed and are like it. The history begins with the oldest run.
- * A swarm does not learn which runs a command failed for their baseline, so such runs are judged again here.
+ * Judges a run against the last comparable runs of `history` (oldest first) that passed. The swarm does not learn that
+ * a command failed a run because of its baseline, so the earlier runs are judged again here.
  */
 export function judgeByLast(summary: Summary, history: readonly Summary[], maxWorse: number | null): Baseline {
   const passed = history.filter((one) => verdictOf(one).word === "PASSED");
   const alike = passed.filter((one) => whyUnlike(one, summary) === null);
-  // The baselines of the oldest runs are out of reach if the history is cut off.
+  // If the history may be truncated, accept its oldest runs without judging, because their baselines are missing.
   const chosen = alike.splice(0, history.length < SEARCHED_RUNS ? 0 : LAST_RUNS);
   for (const one of alike)
     if (one.baseline !== undefined || judge(one, chosen.slice(-LAST_RUNS), maxWorse).result !== "failed")

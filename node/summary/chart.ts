@@ -40,14 +40,14 @@ export interface ChartProps {
   readonly isInteger?: boolean;
   /** If true, `atS` has the numbers of runs instead of seconds. */
   readonly isOverRuns?: boolean;
-  /** With this function, `atS` has loads, which it formats. Only the HTML report of a breakpoint has such a chart. */
+  /** If set, `atS` holds loads instead of seconds, and this formats them. Only the breakpoint report uses it. */
   readonly formatLoad?: (load: number) => string;
   format(value: number): string;
 }
 
 export const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 86_400, 604_800];
 
-/** Places are percentages of the plot, so that a chart fits any width while its labels keep their size. */
+/** Coordinates are percentages of the plot, so that a chart fits any width while its labels keep their size. */
 const FULL = 100;
 const MAX_VALUE_TICKS = 4;
 /** This many labels of times, and of marks, fit side by side on a phone. */
@@ -100,7 +100,7 @@ export function lineChart(chart: ChartProps): Markup {
 
 const classOf = ({ colour, isDashed }: Line): string => (isDashed ? `${colour} dashed` : colour);
 
-/** Returns a line with its area or its dots. It has gaps where it has no value, and where intervals are missing. */
+/** Returns a line's SVG paths, with its area or dots. The line has gaps at null values and missing intervals. */
 function shapesOf(
   line: Line,
   atS: readonly number[],
@@ -111,7 +111,8 @@ function shapesOf(
   const parts: number[][] = [];
   for (const [i, value] of line.values.entries()) {
     if (value === null) continue;
-    // The last minutes of an active run have shorter intervals, so a distance is compared with those beside it.
+    // Detect a gap by comparing with neighbouring distances, as the last minutes of an active run have shorter
+    // intervals.
     const beside = [i - 1, i + 1].filter((to) => to > 0 && to < atS.length).map((to) => atS[to]! - atS[to - 1]!);
     const isAfterGap = isOverTime && beside.length > 0 && atS[i]! - atS[i - 1]! > 1.5 * Math.max(...beside);
     if (parts.at(-1)?.at(-1) === i - 1 && !isAfterGap) parts.at(-1)!.push(i);

@@ -3,10 +3,10 @@
 /** No line of the full text summary is wider than this. */
 export const MAX_COLUMNS = 100;
 
-/** A line that ends with this mark is left whole. A printable text never has the character. */
+/** A line that ends with this marker is not wrapped. Text from `printable` never contains the marker. */
 export const UNWRAPPED = "\0";
 
-/** A name within a sentence is clipped to no less than this, or it could not be recognised. */
+/** A name in a sentence is never clipped to fewer columns than this, so that it stays recognisable. */
 export const MIN_WORD_COLUMNS = 25;
 
 /** These are the emoji and the wide characters of East Asian scripts (Unicode Standard Annex 11). */
@@ -17,7 +17,7 @@ const WIDE =
 const UNITS = /\u001b\[\d+m|./gsu;
 const ASCII = /^[ -~]*$/;
 
-/** Terminals differ on combining marks and joiners, so each counts as one column, which is never too little. */
+/** Terminals differ on combining marks and joiners, so each counts as one column, which never underestimates. */
 function unitWidth(unit: string): number {
   if (unit.startsWith("\u001b")) return 0;
   return WIDE.test(unit) ? 2 : 1;
@@ -63,8 +63,8 @@ function leading(units: readonly string[], columns: number): string[] {
 }
 
 /**
- * Breaks a line at spaces, and inside words that fit no line. Further lines start with `indent` spaces, by default two
- * more than the first, so that no text from a target can pass for a line of our own.
+ * Wraps a line at spaces, or inside a word that is too long. Continuation lines are indented by `indent`, by default
+ * two more than the first line, so that text from a target cannot imitate a line of the summary.
  */
 export function wrapped(line: string, columns = MAX_COLUMNS, indent = line.search(/[^ ]|$/) + 2): string[] {
   if (line.endsWith(UNWRAPPED)) return [line.slice(0, -1)];
@@ -87,7 +87,7 @@ export function wrapped(line: string, columns = MAX_COLUMNS, indent = line.searc
   return [...lines, current];
 }
 
-/** Joins fields after `start`, and begins a new line below the first field where the next one does not fit. */
+/** Joins fields after `start`. A field that does not fit starts a new line, aligned with the first field. */
 export function packed(start: string, fields: readonly string[], gap = "   ", columns = MAX_COLUMNS): string[] {
   const lines = [start + (fields[0] ?? "")];
   for (const field of fields.slice(1)) {

@@ -78,10 +78,7 @@ export function signed(change: number): string {
   return `${change < 0 ? "" : "+"}${trim(change * 100)}%`;
 }
 
-/**
- * Compares the p(95) of each step. Steps have no time series and so no noise estimate. These rows only show where a
- * change comes from.
- */
+/** Compares each step's p(95), to show where a change comes from. Steps have no time series, so no noise estimate. */
 function steps(before: Summary, after: Summary): Change[] {
   const names = Object.keys(before.steps).filter((name) => Object.hasOwn(after.steps, name));
   if (names.length < 2) return [];

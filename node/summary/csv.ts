@@ -75,8 +75,8 @@ function linesOf(rows: readonly (readonly Cell[])[]): string {
 }
 
 /**
- * A spreadsheet runs a cell that starts with `=`, `+`, `-` or `@` as a formula, even in quotes, unless an apostrophe
- * comes first. Where the separator is a semicolon, it also starts a cell after each one of those.
+ * Prevents formula injection. A spreadsheet runs a cell that starts with `=`, `+`, `-` or `@`, even in quotes, unless
+ * an apostrophe comes first. Text after a semicolon is protected too, because some locales split cells there.
  */
 function fieldOf(cell: Cell): string {
   if (typeof cell !== "string") return String(cell ?? "");

@@ -38,13 +38,13 @@ export function exitCode(summary: Summary): number {
   if (summary.teardown?.outcome === "failed")
     return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
   if (summary.markedFailed !== undefined) return EXIT.markedFailed;
-  // A refusal can itself fail a threshold, for which the target must not get the blame.
+  // Check refusals before thresholds: an agent's refusal can fail a threshold, which is not the target's fault.
   if (summary.refusals?.length) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;
 }
 
-/** Returns the exit code of a run that has no fault but what its baseline may show. */
+/** Returns the exit code that the baseline comparison gives a run that has otherwise passed. */
 export function baselineCode({ baseline }: Summary): number {
   if (baseline?.result === "failed") return EXIT.thresholdsFailed;
   return baseline?.result === "incomplete" ? EXIT.rateNotMet : EXIT.pass;

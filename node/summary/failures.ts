@@ -36,7 +36,7 @@ export function sampleOf({ kind, reason, sample }: Failure): string | null {
   return kind === "check" ? `actual: ${sample}` : `body: ${sample.replace(/[ \t\r\n]+/g, " ").trim()}`;
 }
 
-/** Returns what has ended iterations early, in words that follow "ended by", and how often. */
+/** Returns each cause that ended iterations early, worded to follow "ended by", with its count. */
 export function failedIterationCounts(counts: Summary["failedIterations"]): [why: string, count: number][] {
   const all: [string, number][] = [
     ["an exception", counts?.exception ?? 0],

@@ -1,17 +1,17 @@
-// Estimates which cause lost the most load. The ledger cannot tell, because an arrival that nobody reported has no reason.
+// Estimates which cause lost the most load. The iteration counts record no reason for arrivals that nobody reported.
 
 import type { SeriesPoint, Summary } from "../core/summary-type.ts";
 import { intervalS } from "./chart.ts";
 import { counted } from "./format.ts";
 
-/** A lost agent can have missed its share for this long before the others took it over, its last report included. */
+/** The longest time from a lost agent's last report until the other agents have taken over its share. */
 const TAKEOVER_S = 10;
 /** A cause that explains this much of a loss is named as the only one. */
 const SOLE_FRACTION = 0.9;
-/** With less load than this for each agent in an interval, one agent may have owned all of it. */
+/** If an interval has less load per agent than this, a single agent may have owned all of that load. */
 const MIN_LOAD_PER_AGENT = 2;
 
-/** The amounts are iterations or VU-seconds. Running agents reported what they `dropped`, and nobody what was `lost`. */
+/** Amounts in iterations or VU-seconds. `dropped` was reported by running agents, and `lost` by no agent. */
 export interface Loss {
   readonly dropped: number;
   readonly lost: number;
@@ -30,7 +30,7 @@ export function mainCause(summary: Summary, loss: Loss): LossCause | null {
   const { lost, shortOfCpu = [] } = summary.agents;
   const { ofAgents, whileHalted, hasLostMajority } = explainedBySeries(summary, loss);
   const agents = Math.min(loss.lost, ofAgents);
-  // A shortage of CPU takes the quorum away too, and is then the cause that the user can mend.
+  // If a CPU shortage cost the quorum, blame the CPU, because that is what the user can fix.
   const quorum = shortOfCpu.length > 0 && !hasLostMajority ? 0 : Math.min(loss.lost - agents, whileHalted);
   const all = loss.dropped + loss.lost;
   const rest = all - agents - quorum;
@@ -46,7 +46,7 @@ export function mainCause(summary: Summary, loss: Loss): LossCause | null {
   return shortOfCpu.length === 0 ? null : cause("cpu", `${counted(shortOfCpu.length, "agent")} short of CPU`, rest);
 }
 
-/** Returns the loss that the shares of lost agents explain, and the other loss of times in which no agent sent load. */
+/** Returns the loss due to lost agents' shares (`ofAgents`), and the rest while no agent sent load (`whileHalted`). */
 function explainedBySeries(
   { series, agents }: Summary,
   { lost, loadIn }: Loss,
@@ -57,7 +57,7 @@ function explainedBySeries(
   const widthS = intervalS(series.map(({ t }) => t));
   const losses = series.filter((point) => point.lost !== undefined);
   const countIn = (points: readonly SeriesPoint[]): number => points.reduce((sum, point) => sum + point.lost!, 0);
-  // Nobody takes over from an agent that no view has declared lost.
+  // If no view has removed a lost agent, no other agent takes over its share, so it counts as gone throughout.
   const undeclared = Math.max(0, agents.lost - countIn(losses));
   let [ofAgents, whileHalted] = [0, 0];
   for (const point of series) {

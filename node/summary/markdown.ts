@@ -1,5 +1,5 @@
-// Renders a summary as Markdown for the job summary of GitHub Actions or a comment on GitLab. Every text that a plan, a
-// script or a target supplies is a code span, the only construct in which neither site finds links, mentions or markup.
+// Renders a summary as Markdown for a GitHub Actions job summary or a GitLab comment. All text from a plan, script or
+// target goes into code spans, the only construct in which neither site interprets links, mentions or markup.
 
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
@@ -48,13 +48,13 @@ export function code(untrusted: string): string {
   const text =
     characters.length > MAX_TEXT_LENGTH ? `${characters.slice(0, MAX_TEXT_LENGTH).join("")}…` : characters.join("");
   const fence = "`".repeat(1 + Math.max(0, ...(text.match(/`+/g) ?? []).map((run) => run.length)));
-  // One space on each side is removed when the span is rendered.
+  // The padding is safe, because Markdown strips one space from each side of a code span.
   return /^[ `]|[ `]$|^$/.test(text) ? `${fence} ${text} ${fence}` : `${fence}${text}${fence}`;
 }
 
 /**
- * A pipe ends a cell even inside a code span, unless a backslash precedes it. Parsers disagree about a pipe after
- * several backslashes, so those of the text itself are set apart from it by a zero-width space.
+ * Escapes pipes, which end a cell even inside a code span. Parsers disagree about a pipe after several backslashes, so
+ * a zero-width space separates the text's own backslash from the escaped pipe.
  */
 function row(cells: readonly string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll("\\|", "\\\u200b|").replaceAll("|", "\\|")).join(" | ")} |`;
@@ -98,7 +98,7 @@ function facts(summary: Summary): string[] {
   ];
 }
 
-/** The gravest warnings come last, so those are kept if there are too many. */
+/** The most serious warnings come last, so keep the end of the list if it is too long. */
 function warnings(summary: Summary): string[] {
   const lines = warningsOf(summary)
     .slice(-MAX_ROWS)

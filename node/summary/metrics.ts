@@ -69,7 +69,7 @@ export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): str
         : [format(metric.value), `min=${format(metric.min)}`, `max=${format(metric.max)}`];
     }
     case "rate": {
-      // `rate` has been rounded already, and rounding it again could differ from a threshold's exact value.
+      // Recompute the rate, because `metric.rate` is already rounded and could differ from a threshold's exact value.
       const total = metric.passes + metric.fails;
       return [percent(total === 0 ? 0 : metric.passes / total), `${metric.passes} out of ${total}`];
     }
@@ -103,7 +103,7 @@ export function thresholdValue(
   if (aggregator === "rate" && name === "http_req_failed") return percent(value);
   if (aggregator === "rate") return name === "checks" ? percent(value) : `${trim(value)}/s`;
   if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
-  // The statistics of a trend have six decimals, and the same figure must not differ here.
+  // Round to six decimals like a trend's statistics, so that both show the same figure.
   return duration(Math.round(value * 1e6) / 1e6);
 }
 

@@ -49,7 +49,7 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
   return [{ text, brief, fraction }];
 }
 
-/** The list of usual causes would blame crashes for what something else is known to have lost. */
+/** Names the main cause if it is known not to be lost agents. The `usual` text would wrongly blame crashes. */
 function explained(cause: LossCause | null, usual: string): string {
   return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
 }
@@ -88,7 +88,7 @@ function refusals({ refusals = [] }: Summary): Shortfall[] {
   });
 }
 
-/** No loss is tolerated here, because a small zone's whole load may be less than the tolerance for the run. */
+/** Reports zones that lost all agents. No tolerance applies, as a small zone's whole load may be within it. */
 function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
   const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
@@ -97,7 +97,7 @@ function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   );
 }
 
-/** After a crash no loss is tolerated, and a drop at one of the plan's limits may be a result of the crash as well. */
+/** After a thread crash no loss is tolerated, because even drops at the plan's limits may result from the crash. */
 function crashedThreads({ failures = [], iterations, vuTime }: Summary): Shortfall[] {
   const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
   if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
@@ -156,7 +156,7 @@ function lostVuTime(summary: Summary): Shortfall[] {
     const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
     return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}`);
   }
-  // A VU that finds no row waits, so the table is the likely cause and the agents are not.
+  // A VU waits when no row is left, so the exhausted table is the likely cause, not the agents.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
   const causes = followsK6(summary) ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
@@ -169,7 +169,7 @@ function lostVuTime(summary: Summary): Shortfall[] {
   return unsent(fraction, `${reason}; ${explained(cause, `lost VU time belonged to ${causes}`)}`, cause);
 }
 
-/** Finds iterations that started, and so look complete in the ledger, but whose requests never left the agent. */
+/** Reports iterations that count as started although their requests never left the agent. */
 function unsentRequests({ errors, requests }: Summary): Shortfall[] {
   const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
   const { total, bytesSent } = requests;
@@ -181,7 +181,7 @@ function unsentRequests({ errors, requests }: Summary): Shortfall[] {
       `${share} were not sent, because an agent ran out of ports, file descriptors or memory`,
     );
   }
-  // A request also counts as blocked if the target received it and redirected it elsewhere, but then bytes were sent.
+  // Check `bytesSent`, because a request that the target redirected elsewhere also counts as blocked.
   if (countOf("blocked") === 0 || countOf("blocked") + countOf("capture") < total || bytesSent > 0) return [];
   return because(
     "the run sent no load",

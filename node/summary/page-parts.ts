@@ -9,7 +9,7 @@ import { heading } from "./words.ts";
 const MAX_NARROW_COLUMNS = 3;
 const COLUMN_RULES = Array.from({ length: 12 }, (_, i) => html`.many td:nth-child(${i + 1}){--column:var(--c${i})}`);
 
-/** These rules are for what the console draws with scripts: charts, and tables that fit a phone. */
+/** Styles for what the console draws with scripts but a report cannot: charts, and tables that fit a phone. */
 const OWN_STYLE = html`
 header{padding-block:.7rem}main{padding-bottom:2rem}p.bad,p.warn,span.good,span.warn{color:var(--tone)}p.notice{color:inherit}
 .scrolls th{color:var(--faint);font-size:.8rem;white-space:normal}.scrolls :is(td,th):first-child{text-align:left;white-space:normal;overflow-wrap:anywhere;width:34%}
@@ -28,7 +28,7 @@ ${COLUMN_RULES}}
 
 const LOGO = html`<svg viewBox="0 0 24 24" aria-hidden="true"><circle cx="12" cy="6" r="5"/><circle cx="5" cy="18" r="5"/><circle cx="19" cy="18" r="5"/></svg>`;
 
-/** The console's script chooses the dark theme. A report has no script, so it asks the system. */
+/** The console picks its theme with a script. A report has none, so this uses `prefers-color-scheme` instead. */
 function sharedStyle(): Markup {
   const sheet = readFileSync(new URL("look.css", import.meta.url), "utf8").replace(/\/\*.*?\*\/|\n */gs, " ");
   const dark = /:root\[data-theme="dark"\] (\{.*?\})/;

@@ -40,7 +40,7 @@ import { warningText } from "./warnings.ts";
 import { number, sentence } from "./words.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
-/** A table shows this many rows. An agent renders the page on the thread that also renews its lease. */
+/** The maximum rows of a table. Rendering must be quick, because an agent's lease is renewed on the same thread. */
 const MAX_ROWS = 100;
 
 const LATENCY_NOTE =
@@ -125,7 +125,7 @@ function tableOf<T>(
   return table(title, columns, shown.map(rowOf), leftOut === 0 ? notes : [leftOutText(leftOut, noun), ...notes]);
 }
 
-/** Bars compare the zones' p(95). */
+/** Returns the table of zones, with a bar that compares their p(95). */
 function zones(summary: Summary, limit: number): Markup[] {
   const columns = zoneColumns(summary, ["avg", "med", "p(95)"]);
   const selection = selectZones(summary, limit);

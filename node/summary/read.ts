@@ -42,7 +42,7 @@ const zone = v.object({
   metrics: v.record(v.string(), metric),
   withoutAgents: flag,
 });
-/** A record of valibot skips keys such as `constructor`, and a zone may have any name. */
+/** A custom check, because valibot's `record` skips keys such as `constructor`, and a zone may have any name. */
 const zones = v.custom<NonNullable<Summary["zones"]>>(
   (value) => typeof value === "object" && value !== null && Object.values(value).every((each) => v.is(zone, each)),
 );
@@ -266,7 +266,7 @@ export function readSummary(text: string, file: string): Summary {
   return checkedSummary(value, file);
 }
 
-/** Works like `readSummary` for a value that has already been parsed. */
+/** Validates a summary that has already been parsed from JSON. @throws LoadswarmError SUMMARY_INVALID */
 export function checkedSummary(value: unknown, file: string): Summary {
   const read = v.safeParse(SUMMARY, value, { abortEarly: true });
   // The input is returned instead of valibot's output, which drops any key named `constructor`.

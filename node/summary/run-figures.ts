@@ -9,15 +9,15 @@ export interface Figure {
   readonly statistic: string;
   readonly value: number;
   /**
-   * The value on a scale on which its noise does not depend on its size, and on which more is worse. That is the
-   * logarithm for a time or a rate, and Anscombe's arcsine for a share of failures.
+   * The value, transformed so that its noise does not depend on its size and higher is worse. Times and rates use the
+   * logarithm, and a fraction of failures uses Anscombe's arcsine.
    */
   readonly level: number;
   /** The standard error of `level` that comes from the limited number of requests. */
   readonly error: number;
 }
 
-/** Noise alone makes at most this share of comparisons report a change, however many figures they have (Bonferroni). */
+/** The chance that noise alone makes a comparison report a change. It is divided among all figures (Bonferroni). */
 export const FALSE_ALARMS = 0.02;
 /** A percentile counts only if this many samples lie above it. With fewer, single slow responses would decide. */
 const MIN_SAMPLES_ABOVE = 5;
@@ -25,7 +25,7 @@ const MIN_SAMPLES_ABOVE = 5;
 const MAX_LOAD_RATIO = 1.1;
 
 const FRACTIONS = { med: 0.5, "p(90)": 0.9, "p(95)": 0.95, "p(99)": 0.99, "p(99.9)": 0.999 } as const;
-/** The distance between these percentiles tells how densely the samples lie around each one that is compared. */
+/** For each compared percentile, two percentiles whose distance estimates the density of samples around it. */
 const NEIGHBOURS = { med: ["med", "p(90)"], "p(95)": ["p(90)", "p(99)"], "p(99)": ["p(95)", "p(99.9)"] } as const;
 
 /** Returns the figures of the whole run and of each step, by a key such as `http_req_duration{name:search} med`. */
@@ -60,7 +60,7 @@ function percentiles(metric: string, trend: Trend, statistics: readonly (keyof t
   });
 }
 
-/** Says why the figures of a run are not those of its target under the planned load, or returns null if they are. */
+/** Returns why a run's figures do not show the target's performance under the planned load, or null if they do. */
 export function whySpoiled(summary: Summary): string | null {
   const { state, partial, requests, generator } = summary;
   if (partial) return "has only a partial summary";

@@ -10,8 +10,8 @@ export interface Selection<T> {
 }
 
 /**
- * Keeps `limit` entries in their given order. The rankings take turns to name their best entry, and each ignores the
- * entries that it scores with 0. Any places left go to the first entries.
+ * Keeps `limit` entries, in their given order. Each function in `scores` ranks the entries, ignoring those that score
+ * 0, and the rankings take turns to pick their best entry. Any remaining places go to the first entries.
  */
 export function select<T>(all: readonly T[], limit: number, ...scores: ((entry: T) => number)[]): Selection<T> {
   if (all.length <= limit) return { shown: all, leftOut: 0 };
@@ -47,7 +47,7 @@ export function selectChecks({ checks }: Summary, limit: number): Selection<[str
 
 /** Selects the most frequent failures, but first one of each cause, so that a common cause cannot hide a rare one. */
 export function selectFailures({ failures = [] }: Summary, limit: number): Selection<Failure> {
-  // The sum of the remaining failures can be the largest entry, but it explains nothing.
+  // Sort the entry for "other reasons" last, because it can be the largest but explains nothing.
   const isRest = ({ reason }: Failure): number => Number(reason === OTHER);
   const sorted = failures.toSorted((a, b) => isRest(a) - isRest(b) || b.count - a.count);
   const causes = Map.groupBy(sorted, ({ kind, status }) => `${kind} ${status}`);

@@ -7,7 +7,7 @@ import { counted, duration } from "./format.ts";
 /** Only this many targets and scenarios are named, so that the results stay in view. */
 const MAX_NAMED = 4;
 
-/** Returns each fact with its label. The entries of a fact belong on lines of their own where there is room. */
+/** Returns each fact as a label and its entries. Where there is room, each entry should get its own line. */
 export function subjectOf(summary: Summary): [label: string, entries: string[]][] {
   const { targets = [], startedAt, durationSeconds } = summary;
   const scenarios = Object.entries(summary.scenarios);

@@ -62,7 +62,7 @@ export function stepLines(summary: Summary, style: Style): string[] {
   return [...tableLines("STEPS", head, names, rows, style), ...leftOutLines(selection, "step", style)];
 }
 
-/** Returns a table with a row for each zone. The summary is the untrusted one, in which thresholds match the names. */
+/** Returns a table with a row per zone. It needs the unescaped summary, so that thresholds match the zones' names. */
 export function zoneLines(untrusted: Summary, style: Style): string[] {
   const selection = selectZones(untrusted, style.limit);
   if (selection.shown.length === 0) return [];
@@ -106,14 +106,14 @@ export function checkLines(summary: Summary, style: Style): string[] {
   return [...lines, ...leftOutLines(selection, "check", style)];
 }
 
-/** Lists the failures by step. The summary is the untrusted one, because a sample's line feeds become spaces here. */
+/** Lists the failures by step. It needs the unescaped summary, so that line feeds in samples can become spaces. */
 export function failureLines(untrusted: Summary, style: Style): string[] {
   const selection = selectFailures(untrusted, style.limit);
   if (selection.shown.length === 0) return [];
   const given = new Set<string>();
   const newHint = (failure: Failure): string | null => {
     const [hint, advice] = [hintFor(failure), adviceFor(failure.kind)];
-    // The line of errors explains some kinds already.
+    // Skip a hint that was already given, or that the summary's "errors" line shows.
     if (hint === null || given.has(hint) || (advice !== null && hint.includes(advice.slice(1)))) return null;
     given.add(hint);
     return hint;

@@ -64,8 +64,8 @@ export function line(name: string, ...figures: readonly string[]): string[] {
 export type NamedMetric = readonly [selector: string, metric: Metric];
 
 /**
- * Returns the lines of metrics of any type. As in k6, a selection by tags is indented below its metric. `parent` is the
- * metric that the line above shows.
+ * Returns the lines for metrics of any type. As in k6, a submetric (a selection by tags) is indented below its metric.
+ * `parent` names the metric on the line above these lines.
  */
 export function metricLines(metrics: readonly NamedMetric[], style: Style, parent = ""): string[] {
   const measured = metrics.filter(([, metric]) => !isTrend(metric) || metric.count > 0);

@@ -44,10 +44,10 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const { word, tone, headline, reasons } = verdictOf(untrusted);
   const verdict = style[tone](style.strong(printable(`${word}: ${headline}`)));
   const warnings = warningsOf(untrusted)
-    // The list of thresholds already marks those that only warn, and they must not outshine one that failed.
+    // In compact mode, omit "warn" thresholds here. They are already listed, and would distract from failed ones.
     .filter(({ topic }) => mode === "full" || topic !== "warn threshold")
     .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
-  // Thresholds and warnings have sections of their own.
+  // List only the reasons that the verdict, the thresholds and the warnings do not already show.
   const said = [verdict, ...warnings].join("\n");
   const crossed = new Set(crossedReasons(untrusted).map(printable));
   const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
@@ -61,7 +61,7 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   return textOf(sections, style);
 }
 
-/** Returns the whole reasons of a verdict, for a command that prints no summary. Each ends with a line feed. */
+/** Returns a verdict's reasons in full, one per line, for a command that prints no summary. */
 export function reasonsText(summary: Summary): string {
   const { word, reasons } = verdictOf(summary);
   const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
@@ -119,7 +119,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
         ["run", [summary.run]],
         ["agents", [agentsText(summary, style, "")]],
       ];
-  // The list of failures has every error, but only the line of errors explains those that point to the plan.
+  // The failures list every error, so the "errors" line is needed only if it has advice about the plan.
   const isExplained = failures.length > 0 && summary.errors.every(({ kind }) => adviceFor(kind) === null);
   return [
     subject([...run, ...subjectOf(summary)], style),
@@ -149,7 +149,7 @@ function withPrintableNames<T>(value: T): T {
   const entries = new Map<string, unknown>();
   for (const [key, each] of Object.entries(value)) {
     let name = printable(key);
-    // One name may spell out the escape of another, and must not replace it.
+    // Two keys can be equal after escaping, so append a space to keep both entries.
     while (entries.has(name)) name += " ";
     entries.set(name, withPrintableNames(each));
   }
@@ -293,7 +293,7 @@ function ledger(summary: Summary, style: Style): string[] {
   ];
 }
 
-/** Formats the ledger of the scenarios whose VUs loop freely. */
+/** Formats the planned, run and lost VU time of the `constant-vus` and `ramping-vus` scenarios. */
 export function vuTimeText({ plannedSeconds, lostSeconds }: NonNullable<Summary["vuTime"]>): string {
   return `VU-seconds planned ${trim(plannedSeconds)} = run ${trim(plannedSeconds - lostSeconds)} + lost ${trim(lostSeconds)}`;
 }

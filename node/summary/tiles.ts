@@ -38,7 +38,7 @@ export function tilesOf(summary: Summary): Tile[] {
     value: orDash(isLive && peakVus > 0 ? (last!.vus ?? 0) : peakVus || null),
     note: !isLive ? "at the peak" : peakVus > 0 ? `at most ${number(peakVus)} so far` : "",
   };
-  // At a rate, `vus` only samples the iterations in flight, and is often 0 against a fast target.
+  // Hide VUs for arrival rates, where `vus` samples the iterations in flight and is often 0 against a fast target.
   const hasUsers = Object.values(scenarios).some(({ executor }) => !executor.endsWith("arrival-rate"));
   return [
     {
@@ -71,7 +71,7 @@ export function tilesOf(summary: Summary): Tile[] {
 
 function agentTile(summary: Summary, current = peakAgents(summary)): Tile[] {
   const { agents, generator, partial } = summary;
-  // A report that was made from Artillery's file knows no agents.
+  // A report made from an Artillery result file has no agents.
   if (agents.planned === 0) return [];
   const missing = agents.coverage < 1 ? `${number(agents.reported)} reported` : "";
   const trouble = [agents.lost > 0 ? `${number(agents.lost)} lost` : missing, GENERATOR[generator.verdict]];

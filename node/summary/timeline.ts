@@ -11,7 +11,7 @@ import { clock, counted, number } from "./words.ts";
 const REPORT_AGE_S = 1;
 /** Current rates are means over this time. A shorter one would make low rates jump. */
 const CURRENT_S = 3;
-/** The charts have all marks, but the key below them names only the latest. */
+/** The charts show all marks, but their legend lists only this many of the latest. */
 const MAX_LISTED_MARKS = 12;
 
 type Field = Exclude<keyof SeriesPoint, "generator">;
@@ -24,7 +24,7 @@ export function completePoints(summary: Summary): SeriesPoint[] {
   const { series, durationSeconds, current, recent = [] } = summary;
   if (current !== undefined) {
     const before = series.filter(({ t }) => (recent.length > 0 ? t < recent[0]!.t : t <= current.t));
-    // What was scraped from the target exists only for the wide intervals.
+    // The target's CPU and memory exist only in `series`, so copy them to the per-second points.
     const observed = (t: number): Partial<SeriesPoint> => {
       const { targetCpu, targetMemory } = series.findLast((point) => point.t <= t) ?? {};
       return { ...(targetCpu !== undefined && { targetCpu }), ...(targetMemory !== undefined && { targetMemory }) };
@@ -79,7 +79,7 @@ function bandsOf(points: readonly SeriesPoint[]): Band[] {
   return bands;
 }
 
-/** Returns the charts of a run, and the key to their marks and bands. `swatch` has the CSS classes of an entry's sign. */
+/** Returns a run's charts and the legend for their marks and bands. `swatch` has the CSS classes of an entry's symbol. */
 export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swatch: string; text: string }[] } {
   const points = completePoints(summary);
   if (points.length === 0) return { charts: [], key: [] };
@@ -154,7 +154,7 @@ function chartsOf(points: readonly SeriesPoint[], noun: string): Omit<ChartProps
   return charts.filter(({ lines }) => lines.length > 0);
 }
 
-/** A scraped value lasts until the next scrape. A longer gap than two scrapes stays empty: the target may be down. */
+/** Repeats each scraped value until the next scrape. A gap of over two scrapes stays empty: the target may be down. */
 function scraped(points: readonly SeriesPoint[], field: Field): (number | null)[] {
   const maxGapS = 2 * intervalS(points.flatMap((point) => (point[field] === undefined ? [] : [point.t])));
   let last: SeriesPoint | undefined;

@@ -1,5 +1,5 @@
-// Finds the runs of a test at which a figure changed for good. Each run is tried as the first of a new level with a
-// two-sample t-test, and the search is repeated on both sides of the clearest change (binary segmentation).
+// Finds the runs at which a test's figures changed lastingly. A two-sample t-test tries each run as the start of a
+// change, and the search is repeated on both sides of the clearest change (binary segmentation).
 
 import type { Summary } from "../core/summary-type.ts";
 import type { ChartProps, Line } from "./chart.ts";
@@ -43,11 +43,11 @@ export interface RunTrend {
   readonly changes: readonly LastingChange[];
 }
 
-/** A change needs this many runs before it, and must have lasted for this many. */
+/** A change counts only with `MIN_RUNS_BEFORE` runs before it, and once it has lasted for `MIN_RUNS_AFTER` runs. */
 const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
-/** The test takes this many runs on each side. The few see past an outlier nearby, and the many see a smaller change. */
+/** The runs on each side for the t-test. The narrow window avoids nearby outliers, the wide one finds smaller changes. */
 const WIDTHS = [4, 12];
-/** A smaller change is not worth a mark, however certain it is. */
+/** A relative change smaller than this is not reported, however significant it is. */
 const MIN_CHANGE = 0.05;
 
 /** `summaries` begins with the oldest run. */
@@ -119,14 +119,14 @@ export function trendNotes({ plans, runs, changes }: RunTrend): string[] {
   ];
 }
 
-/** Returns the mark of a run in a table, which is empty for most. */
+/** Returns the text in a run's "trend" column, which is empty for most runs. */
 export function markOf({ number, leftOut }: TrendRun, { changes }: RunTrend): string {
   if (leftOut !== null) return `left out: ${leftOut}`;
   const own = changes.filter((change) => change.number === number);
   return own.length === 0 ? "" : `${own.some(({ isWorse }) => isWorse) ? "worse" : "better"} from here on`;
 }
 
-/** A page has a chart for this many steps, first for those that changed. */
+/** The maximum number of per-step charts on a page. Steps that changed come first. */
 const MAX_STEP_CHARTS = 10;
 
 const COLOURS = { med: "blue", "p(95)": "amber", "p(99)": "purple", rate: "green" } as const;

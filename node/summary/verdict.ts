@@ -17,9 +17,9 @@ import { type Warning, warningsOf, warningText } from "./warnings.ts";
 export interface Verdict {
   readonly word: "PASSED" | "FAILED" | "INCOMPLETE";
   readonly tone: "good" | "warn" | "bad";
-  /** These sentences say why the run did not pass, the gravest first. */
+  /** The reasons why the run did not pass, the most serious first. */
   readonly reasons: readonly string[];
-  /** This follows the word on its line. It has the reasons, shortened if they do not fit, or what a pass rests on. */
+  /** The text after `word`: the reasons, shortened to fit one line, or for a pass the evidence for it. */
   readonly headline: string;
   readonly isShortened: boolean;
 }
@@ -29,7 +29,7 @@ interface Reason {
   readonly brief: string;
 }
 
-/** With these exit codes the target was not tested as planned, so the run says neither yes nor no. */
+/** These exit codes mean that the target was not tested as planned, so the run has neither passed nor failed. */
 const INCOMPLETE: readonly number[] = [
   EXIT.invalid,
   EXIT.stoppedByPerson,
@@ -38,7 +38,7 @@ const INCOMPLETE: readonly number[] = [
   EXIT.interrupted,
 ];
 
-/** These warnings each decide the exit code. */
+/** The warnings that determine the exit code on their own. */
 const DECIDING: readonly Warning["topic"][] = [
   "not started",
   "setup failed",
@@ -47,7 +47,7 @@ const DECIDING: readonly Warning["topic"][] = [
   "marked as failed",
 ];
 
-/** The line of a pass has these clauses for its warnings. Any other topic is followed by the text of its warning. */
+/** The short form of each warning in the headline of a passed run. Other topics use the warning's full text. */
 const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> = {
   baseline: ({ baseline }) => baselineClause(baseline!),
   "load changed": () => "the load was changed",
@@ -74,7 +74,7 @@ const NO_REQUEST = "no request was sent";
 /** With these errors the target sent no response. */
 const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
-/** One stall of the machine can mark this many points of a run as `bottleneck`. */
+/** One stall of the machine can mark up to this many points of the time series as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
 
 /** The line of the verdict fits a terminal of this width. */
@@ -83,8 +83,8 @@ const LINE_COLUMNS = 80;
 const MAX_BANNER_REASONS = 10;
 
 /**
- * Returns the summary of a run that has ended, or a partial one, with its `outcome`. Another tool's command line may
- * exit with a `code` of its own, and give `reasons` for it.
+ * Adds `outcome` to the summary of a run that has ended or is partial. A command that imitates another tool may pass
+ * that tool's exit `code`, and `reasons` for it.
  */
 export function withOutcome(summary: Summary, code = exitCode(summary), reasons: readonly string[] = []): Summary {
   if (!hasEnded(summary) && !summary.partial) return summary;
@@ -98,7 +98,7 @@ export function withOutcome(summary: Summary, code = exitCode(summary), reasons:
 }
 
 export function verdictOf(summary: Summary): Verdict {
-  // Earlier releases stored a pass for runs that have not tested their target, so a pass is judged again.
+  // Recompute a stored pass, because earlier releases stored one even for runs that never tested the target.
   const isJudged = summary.outcome !== undefined && summary.outcome.result !== "passed";
   const { outcome } = isJudged ? summary : withOutcome(summary, summary.outcome?.exitCode);
   if (outcome === undefined) {
@@ -120,8 +120,8 @@ export function verdictOf(summary: Summary): Verdict {
 }
 
 /**
- * Returns the top of the console and the HTML report, which says each fact once. A page has room for whole reasons, so
- * the gravest one is the headline, the next ones follow, and `warnings` has only what those do not say.
+ * Returns the banner at the top of the console and the HTML report. The most serious reason is the headline, in full,
+ * and the other reasons follow. `warnings` omits any warning that a reason already states.
  */
 export function bannerOf(
   summary: Summary,
@@ -140,7 +140,7 @@ function fitted(word: Verdict["word"], headline: string): string {
   return fits(word, headline) ? headline : shortened(printable(headline), LINE_COLUMNS - `${word}: `.length);
 }
 
-/** Returns ever shorter ways to give the reasons. The last has only the gravest one. */
+/** Returns headlines for the reasons, from longest to shortest. The last has only the most serious reason. */
 function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[] {
   const briefs = new Map(reasonsOf(summary, result).map(({ text, brief }) => [text, brief]));
   const all = [...new Set(reasons.map((text) => briefs.get(text) ?? text))];
@@ -156,7 +156,7 @@ function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[
 
 function crossedText({ thresholds }: Summary): string {
   const crossed = thresholds.filter(isFailing);
-  // Without its zone, a threshold would seem to be crossed everywhere.
+  // Keep a zone selector in the name, or the threshold would seem to have failed in every zone.
   const nameOf = (selector: string): string => (/[{,]zone:/.test(selector) ? selector : baseName(selector));
   const names = [...new Set(crossed.map(({ metric }) => nameOf(metric)))].join(", ");
   return crossed.length === 1
@@ -164,7 +164,7 @@ function crossedText({ thresholds }: Summary): string {
     : `${crossed.length} thresholds crossed (${names})`;
 }
 
-/** A pass is green only if it rests on thresholds and there is nothing to warn about. */
+/** Returns the verdict of a passed run. Warnings, or doubts that no threshold covers, make it amber instead of green. */
 function passed(summary: Summary): Verdict {
   const { thresholds, requests, agents, checks, generator, baseline } = summary;
   const held = thresholds.filter(({ ok }) => ok).length;
@@ -234,7 +234,7 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   if (summary.partial) return [plain(`no results came after ${after}, so the end is unknown`)];
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
-    // The gravest one keeps its text, because "setup failed" alone does not say why.
+    // Only the first warning keeps its full text in the brief form, because "setup failed" alone does not say why.
     .map((warning, i) => ({ text: warningText(warning), brief: i === 0 ? warningText(warning) : warning.topic }));
   if (summary.abort !== undefined && summary.abort.cause !== "script")
     return [...deciding, ...unsentVariables(summary)];
@@ -266,8 +266,8 @@ export function crossedReasons(summary: Summary): string[] {
 }
 
 /**
- * Says why a run has not tested its target as planned. As in k6, Locust and Artillery, that alone leaves the exit code
- * at 0, but such a run has not passed.
+ * Returns why a run has not tested its target as planned. As in k6, Locust and Artillery, the exit code then stays 0,
+ * but the verdict is not a pass.
  */
 function untested(summary: Summary): Reason[] {
   const { requests, errors, iterations, failedIterations, state } = summary;
@@ -282,7 +282,7 @@ function untested(summary: Summary): Reason[] {
   if (thrown > 0 && thrown >= iterations.completed) return plain("every iteration ended with an exception");
   if (state === "finished" && wereVusSlowed(summary))
     return plain("the generator was overloaded, so its VUs sent less than they should");
-  // A stream or a subscription that is open until the end has received something.
+  // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
   if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
@@ -291,16 +291,16 @@ function untested(summary: Summary): Reason[] {
   );
 }
 
-/** VUs have no schedule, so a saturated generator drops nothing. It only makes them slower. */
+/** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no drop would show that. */
 function wereVusSlowed({ vuTime, generator, series }: Summary): boolean {
   if (vuTime === undefined || generator.verdict !== "bottleneck") return false;
   const judged = series.filter((point) => point.generator !== undefined);
-  // VUs that hold each other up fall into step, so the thread is idle while all of them pause.
+  // Count strained points too: VUs that delay each other synchronise, so the thread idles while all of them pause.
   const saturated = judged.filter((point) => point.generator !== "ok").length;
   return saturated > Math.max(MAX_STALLED_POINTS, judged.length / 2);
 }
 
-/** A threshold on a time may have been crossed through the generator's fault. */
+/** Returns a reason if the generator's own delay may have caused a threshold on a duration to fail. */
 function ownDelay({ generator, thresholds }: Summary): Reason[] {
   const isOfTime = thresholds.some((one) => isFailing(one) && /^\s*(?:p\(|avg|med|max)/.test(one.expression));
   if (isOfTime && generator.readDelay !== undefined) {

@@ -24,7 +24,7 @@ export function dateText(time: string): string {
   return new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
 }
 
-/** Makes a sentence of one of the API's messages, unless it begins with a name such as that of a file. */
+/** Capitalises an API message and adds a full stop. A first word such as a file name keeps its case. */
 export function sentence(text: string): string {
   const start = /^[a-z]+ /.test(text) ? text[0]!.toUpperCase() + text.slice(1) : text;
   return /[.?!]$/.test(start) ? start : `${start}.`;

@@ -9,13 +9,13 @@ import { byGravity, select, type Selection } from "./selection.ts";
 
 export interface ZoneRow extends ZoneSummary {
   readonly name: string;
-  /** This is the name, or what stands for it if the agents have no zone. */
+  /** The zone's name, or "(no zone)" for agents without a zone. */
   readonly label: string;
   /** This is null if no request of the zone has a duration. */
   readonly trend: Trend | null;
   /** This is the zone's p(95) as a fraction of the highest one. */
   readonly relativeP95: number;
-  /** These say what is wrong in the zone, the gravest first. */
+  /** The zone's problems, the most serious first. */
   readonly problems: readonly { readonly tone: "bad" | "warn"; readonly text: string }[];
 }
 

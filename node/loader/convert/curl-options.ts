@@ -38,10 +38,10 @@ const SHORT: ReadonlyMap<string, string> = new Map(
 
 const words = (text: string): string[] => text.split(" ");
 
-/** The plan has no equivalent for these, although they can change what curl sends. Each takes a value. */
+/** Options that can change what curl sends, but have no equivalent in a plan. Each takes a value. */
 export const LEFT_OUT = words("connect-timeout retry retry-delay retry-max-time limit-rate");
 
-/** The last options of both lists only concern curl's own output. */
+/** The last group in `WITH_VALUE` and in `WITHOUT_VALUE` affects only curl's own output. */
 const WITH_VALUE = new Set([
   ...words("url url-query request header user-agent referer cookie user oauth2-bearer max-time max-redirs"),
   ...words("data data-ascii data-raw data-binary data-urlencode json form form-string upload-file"),
@@ -58,7 +58,7 @@ const WITHOUT_VALUE = new Set([
 
 export type CurlOptions = readonly (readonly [name: string, value: string])[];
 
-/** Returns the options in their order, by their long names. A URL is the option `url`. `place` begins an error. */
+/** Returns the options in order, by their long names. A URL becomes the option `url`. `place` prefixes errors. */
 export function readOptions(args: readonly string[], place: string): CurlOptions {
   const options: [string, string][] = [];
   const rest = args.values();

@@ -20,12 +20,12 @@ import {
 } from "./recorded.ts";
 import { type Command, ShellError, splitCommands } from "./shell-words.ts";
 
-/** curl follows 50 redirects, and a plan at most this many. */
+/** The most redirects that a plan can follow. curl itself follows up to 50. */
 const MAX_REDIRECTS = 20;
 const DATA = ["data", "data-ascii", "data-raw", "data-binary", "data-urlencode", "json"];
 const CURL = /^curl(?:\.exe)?$/i;
 
-/** The command may follow comments or a prompt. */
+/** Returns true if the text begins with a curl command, which may follow comment lines or a `$` prompt. */
 export function isCurlText(text: string): boolean {
   return /^(?:\s*#[^\r\n]*[\r\n])*\s*(?:\$ +)?curl(?:\.exe)?\s/i.test(text);
 }
@@ -102,7 +102,7 @@ class Call {
     });
   }
 
-  /** These keys belong to the whole plan. */
+  /** Returns the settings that apply to the whole plan rather than to one step. */
   settings(): Values {
     const files = Object.entries({ ca: "cacert", cert: "cert", key: "key" }).filter(([, name]) => this.#has(name));
     const tls = Object.fromEntries(files.map(([key, name]) => [key, this.#last(name)]));
@@ -164,7 +164,7 @@ class Call {
       if (name !== undefined) return [name.trim().toLowerCase(), value!.trim(), separator === ";"] as const;
       throw refusal(`${this.#place}a value of --header is not a header`, "Write -H 'Name: value'.");
     });
-    // The plan's boundary would not match the one in a copied content type.
+    // Drop a copied Content-Type of a multipart form, because the plan generates a different boundary.
     const isKept = (name: string): boolean =>
       name !== "content-type" || !(this.#has("form") || this.#has("form-string"));
     return [
@@ -191,11 +191,11 @@ class Call {
     const password = rest.length === 0 ? "{{ env.PASSWORD }}" : literal(rest.join(":"));
     if (this.#has("aws-sigv4"))
       return { sign: { aws: { ...this.#awsScope(url), accessKey: literal(username), secretKey: password } } };
-    // Given both, curl chooses the safer one.
+    // If both --basic and --digest are given, curl chooses Digest, which is safer.
     return { auth: { [this.#has("digest") ? "digest" : "basic"]: { username: literal(username), password } } };
   }
 
-  /** As in curl, a host such as `SERVICE.REGION.amazonaws.com` supplies what `aws:amz:REGION:SERVICE` leaves out. */
+  /** As in curl, a region or service that --aws-sigv4 omits is taken from the host, `SERVICE.REGION.amazonaws.com`. */
   #awsScope({ hostname }: URL): Values {
     const [provider = "", prefix, ...scope] = this.#last("aws-sigv4")!.split(":");
     const labels = isIP(hostname) === 0 ? hostname.split(".").slice(0, -1) : [];
@@ -267,7 +267,7 @@ class Call {
     return texts.join(this.#has("json") ? "" : "&");
   }
 
-  /** The forms are `content`, `=content`, `name=content`, `@file` and `name@file`. */
+  /** Encodes a value of --data-urlencode: `content`, `=content`, `name=content`, `@file` or `name@file`. */
   #encoded(written: string): string {
     const [, name = "", separator, rest = written] =
       /^([^=]*)(=)(.*)$/s.exec(written) ?? /^([^@]*)(@)(.*)$/s.exec(written) ?? [];

@@ -17,7 +17,7 @@ import {
 
 /** A shorter gap between requests is the browser's own work, not a pause of its user. */
 const MIN_THINK_MS = 100;
-/** A note lists this many of the entries that it is about. */
+/** The maximum number of HAR entries that one note lists. */
 const MAX_LISTED = 5;
 const UNKNOWN_TIME = Number.MIN_SAFE_INTEGER;
 const STATIC_TYPE = /^(?:image|font|audio|video)\b|^(?:stylesheet|script|media|manifest)$|css|javascript|font-|wasm/;
@@ -68,7 +68,7 @@ const HAR = v.object({ log: v.object({ entries: v.array(ENTRY) }) });
 type Entry = v.InferOutput<typeof ENTRY> & { readonly number: number; readonly url: URL | null };
 
 export interface HarOptions {
-  /** If empty, the hosts are those of the first page's site. */
+  /** The hosts whose requests are kept. If the list is empty, the site of the first HTML page is kept. */
   readonly hosts: readonly string[];
   readonly keepsStatic: boolean;
 }
@@ -102,7 +102,7 @@ function entriesOf(text: string, file: string): Entry[] {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    // The message of V8 may quote the text, which holds credentials.
+    // Show only the position, because V8's message may quote the file, which contains credentials.
     const place = /line \d+ column \d+/.exec((error as Error).message)?.[0];
     throw refusal(`${file} is not valid JSON${place === undefined ? "" : ` at ${place}`}`, HINT);
   }
@@ -148,7 +148,7 @@ function reasonsFor(entries: readonly Entry[], { hosts, keepsStatic }: HarOption
   };
 }
 
-/** Drops the first label of a name, unless the rest may be a public suffix such as `co.uk`. */
+/** Drops the first label of a host name, unless the rest may be a public suffix such as `co.uk`. */
 function siteOf(hostname: string): string {
   const parent = hostname.split(".").slice(1);
   return isIP(hostname) === 0 && parent.length >= 2 && (parent[0]!.length > 3 || hostname.startsWith("www."))
@@ -157,8 +157,8 @@ function siteOf(hostname: string): string {
 }
 
 /**
- * `jar` maps a cookie to the value that the plan has stored, or to null if the target has set it. The plan's own jar
- * then has a fresh value, which the recorded one must not replace.
+ * `jar` maps each cookie to the value that the plan already sets, or to null if a response set the cookie. A cookie
+ * from a response gets a fresh value when the plan runs, and the recorded value must not overwrite it.
  */
 function requestOf(entry: Entry, jar: Map<string, string | null>, notes: string[]): Recorded {
   const { request, response } = entry;
@@ -183,7 +183,7 @@ function requestOf(entry: Entry, jar: Map<string, string | null>, notes: string[
     method: request.method,
     url,
     headers: headers.filter(([name]) => name !== "cookie" && !(name === "content-type" && "multipart" in body)),
-    // The recorded response may have come from a cache that was validated, which a new user does not have.
+    // A recorded 304 may be a 200 when the plan runs, because a new user has nothing in its cache.
     keys: {
       ...filled("cookies", cookies),
       ...body,
@@ -220,7 +220,7 @@ function flowOf(entries: readonly Entry[], steps: readonly Values[]): Values[] {
       firstEndMs = Infinity;
     }
     groups.at(-1)!.steps.push(steps[i]!);
-    // The request that follows a redirect may be recorded as starting a moment before that has ended.
+    // The request after a redirect may be recorded as starting just before the redirect ends. Keep them sequential.
     const isRedirect = response.status >= 300 && response.status < 400 && response.status !== 304;
     firstEndMs = Math.min(firstEndMs, isRedirect ? startMs : startMs + Math.floor(time));
     lastEndMs = Math.max(lastEndMs, startMs + time);

@@ -6,7 +6,7 @@ import { printableLines } from "../../common/printable.ts";
 /** A list of scalars is written on one line if it has at most this many characters. */
 const MAX_LINE_CHARS = 80;
 
-/** Returns a name that a plan or a scenario may have. */
+/** Turns a text into a valid name for a plan or a scenario. */
 export function plainName(wanted: string, fallback: string): string {
   const words =
     wanted
@@ -16,12 +16,12 @@ export function plainName(wanted: string, fallback: string): string {
   return words.join("-").slice(0, 64) || fallback;
 }
 
-/** Returns the template that gives a text. A brace just before a placeholder would be read as a part of it. */
+/** Escapes text for use in a template. A final `{` is escaped too if a placeholder follows, or the two would merge. */
 export function literal(text: string, isBeforePlaceholder = false): string {
   return text.replace(isBeforePlaceholder ? /\{\{|\{$/g : /\{\{/g, (braces) => `{{ '${braces}' }}`);
 }
 
-/** Returns `{ key: value }`, or nothing if the map or list is empty, because a plan refuses most empty ones. */
+/** Returns `{ [key]: value }`, or `{}` if `value` is empty, because a plan rejects most empty maps and lists. */
 export function filled(key: string, value: object): Record<string, unknown> {
   return Object.keys(value).length === 0 ? {} : { [key]: value };
 }

@@ -17,7 +17,7 @@ export interface Recorded {
   readonly method: string;
   readonly url: URL;
   readonly headers: readonly (readonly [name: string, value: string])[];
-  /** These keys of the step are converted already, such as its body. */
+  /** Keys of the step that are already in the plan's format, such as the body. */
   readonly keys: Values;
 }
 
@@ -40,7 +40,7 @@ export function stepOf({ method, url, headers, keys }: Recorded, origin: string)
   return { ...requestKeysOf(method, literal(written)), ...filled("headers", templates), ...keys };
 }
 
-/** Moves the headers that all of several steps have to the plan's `defaults`, and returns them. */
+/** Removes the headers that all steps share and returns them for the plan's `defaults`. Needs two steps or more. */
 export function takeSharedHeaders(steps: readonly Values[]): Values {
   const all = steps.map((step) => (step["headers"] ?? {}) as Values);
   if (all.length < 2) return {};
@@ -52,7 +52,7 @@ export function takeSharedHeaders(steps: readonly Values[]): Values {
   return Object.fromEntries(shared);
 }
 
-/** The plan sends its requests once, because repeating a recorded request may not be harmless. */
+/** Builds a plan that sends the requests only once, because repeating a recorded request may do harm. */
 export function planOf(name: string, origins: readonly string[], settings: Values, flow: readonly Values[]): Values {
   return {
     name,

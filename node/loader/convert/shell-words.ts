@@ -14,9 +14,9 @@ export interface Command {
   readonly line: number;
 }
 
-/** Browsers write for cmd with a caret before each quote and at the end of each continued line. */
+/** Detects a command copied for Windows cmd: browsers put a caret before each quote and at each line continuation. */
 const FOR_CMD = /^[^'"]*\^"|^[^'\n]*\s\^\n/;
-/** Matches what bash would replace. A `$` before anything else stands for itself. */
+/** Matches the start of a bash expansion. A `$` before any other character is literal. */
 const EXPANSION = /`|\$[\w({]/y;
 const C_ESCAPE = /(?:\\x[\da-fA-F]{1,2}|\\[0-7]{1,3})+|\\u[\da-fA-F]{1,4}|\\U[\da-fA-F]{1,8}|\\./gs;
 const C_CHARACTERS: Readonly<Record<string, string>> = {
@@ -119,7 +119,7 @@ function refuseExpansion(text: string, at: number): void {
   throw new ShellError(text, at, `has ${shown}, which only a shell can fill in`);
 }
 
-/** Bytes are UTF-8 if they can be. Firefox also writes the characters up to U+00FF as one byte each. */
+/** Decodes an escape of `$'…'`. Bytes are UTF-8 if valid, and otherwise Latin-1, which Firefox also writes. */
 function unescaped(escape: string): string {
   const kind = escape[1]!;
   if (/^\\(?:x[\da-fA-F]|[0-7])/.test(escape)) {
@@ -138,12 +138,12 @@ function splitForCmd(text: string): Command[] {
   let [isQuotedForCmd, isQuoted, isEscaped, quoteAt] = [false, false, false, 0];
   for (let at = 0; at < text.length; at++) {
     const hasCaret = text[at] === "^" && !isQuotedForCmd;
-    // A caret at the end of a line continues it, and so a line break in a value takes two.
+    // A caret at the end of a line is a continuation, so a line break in a value is a caret and two line breaks.
     if (hasCaret && text[++at] === "\n" && text[at + 1] !== "\n") continue;
     if (hasCaret && text[at] === "\n") at++;
     const character = text[at] ?? "";
     if (character === '"' && !hasCaret) isQuotedForCmd = !isQuotedForCmd;
-    // Browsers double every backslash, and put one before a quote.
+    // Browsers escape each backslash and each quote with a backslash.
     if (isEscaped) commands.add(character === "\\" || character === '"' ? character : `\\${character}`, at);
     else if (character === '"') {
       // Two quotes in a row, within quotes, stand for one.

@@ -1,4 +1,4 @@
-// Reads the files that travel beside a plan, and names their content in its document.
+// Reads the files that are published with a plan, and lists their hashes in the plan's document.
 
 import { hash } from "node:crypto";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -6,10 +6,10 @@ import { fileReason } from "../../common/file-errors.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import { readBoundedBytes, statsOf } from "./bounded-file.ts";
 
-/** The files of a run may have this size together. It is also what an agent accepts by default. */
+/** The maximum total size of a run's files. It is also an agent's default limit. */
 export const MAX_FILES_BYTES = 256 * 1024 * 1024;
 
-/** Refuses files that are too large together, without reading them. A file that cannot be read is left to its reader. */
+/** Checks the total size of files without reading them. An unreadable file is reported later, when it is read. */
 export function checkSizes(paths: Iterable<string>, maxBytes = MAX_FILES_BYTES): void {
   const sizes = [...new Set(paths)].map((path) => ({ path, sizeBytes: statsOf(path)?.size ?? 0 }));
   const totalBytes = sizes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -20,7 +20,7 @@ export function checkSizes(paths: Iterable<string>, maxBytes = MAX_FILES_BYTES):
 }
 
 /**
- * Reads a file into shared memory. `hint` says what refers to the file, and errors call it `named`.
+ * Reads a file into shared memory. Errors call the file `named`, and `hint` says what refers to the file.
  * @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function readBlob(path: string, hint: string, maxBytes = MAX_FILES_BYTES, named = path): Uint8Array {

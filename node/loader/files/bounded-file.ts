@@ -18,7 +18,7 @@ export function readBounded(file: string, maxBytes: number, isOnlyInComments?: I
   return bytes === null ? null : decodeText(bytes, isOnlyInComments);
 }
 
-/** Like `readBounded`, but returns the bytes in shared memory, which they fill. */
+/** Returns the bytes of a file or stdin (`-`) in a SharedArrayBuffer of exactly their size, or null over `maxBytes`. */
 export function readBoundedBytes(file: string, maxBytes: number): Buffer | null {
   const descriptor = file === "-" ? STDIN : openSync(file, "r");
   try {
@@ -58,7 +58,7 @@ export function headOf(file: string, maxBytes: number): Buffer {
   }
 }
 
-/** Returns null after any error, also for a text that can be no path, such as one that is too long. */
+/** Returns null on any error, including a string that cannot be a path, for example because it is too long. */
 export function statsOf(path: string): Stats | null {
   try {
     return statSync(path);

@@ -1,16 +1,16 @@
-// Finds the header and the separator of a CSV file. Each of the first lines is tried with each separator, and the
-// readings are ranked. Where the ranking would be a guess, the result is an error.
+// Finds the header and the separator of a CSV file. Each of the first lines is tried as the header with each separator,
+// and these candidates (`Reading`) are ranked. If no candidate clearly wins, the result is an error.
 
 import { readIdentifier } from "../../plan/schema/expect.ts";
 import { takeName, variableName } from "../../plan/syntax/template.ts";
 import { type Cell, type CsvError, type CsvRecord, isEmpty, readRecords, type Tail } from "./csv-records.ts";
 
 export const SEPARATORS = [",", ";", "\t"];
-/** The header is searched for in this many lines that are not empty. More would allow longer titles. */
+/** The number of non-empty lines searched for the header. This limits the length of a title above the header. */
 const MAX_HEADER_LINES = 20;
-/** A reading is judged by this many records. More would rarely change the result, and take longer. */
+/** The number of records used to rank a candidate header. More would take longer and rarely change the result. */
 const SAMPLE_RECORDS = 20;
-/** This bounds the time for a reading in which a quote or a line never ends. */
+/** Limits the bytes parsed for each candidate header, in case a quote or a line never ends. */
 const SAMPLE_BYTES = 32_768;
 /** Excel reads a first line such as `sep=;` as the name of the separator, and pads that line when it saves the file. */
 const SEP_LINE = /^("?)sep=([^"\r\n])\1[,;\t ]*$/i;
@@ -18,7 +18,7 @@ const SEP_LINE = /^("?)sep=([^"\r\n])\1[,;\t ]*$/i;
 export interface Header {
   readonly ok: true;
   readonly separator: string;
-  /** The file from the header on. */
+  /** The rest of the file, starting at the header line. */
   readonly tail: Tail;
 }
 
@@ -31,13 +31,13 @@ interface Reading extends Header {
   readonly tail: Line;
   readonly cells: readonly Cell[];
   readonly rows: readonly CsvRecord[];
-  /** The cells of the lines above the header, which this reading takes for a title. */
+  /** The cells of the lines above the header. This candidate treats those lines as a title. */
   readonly title: readonly (readonly Cell[])[];
 }
 
 /**
- * Finds the header. `wanted` holds the variables that the plan needs from this file, which identify the header better
- * than the file's shape can.
+ * Finds the header. `wanted` holds the column names that the plan uses, which identify the header more reliably than
+ * the file's layout does.
  */
 export function findHeader(text: string, wanted: ReadonlySet<string>): Header | CsvError {
   const { lines, declared } = firstLines(text);
@@ -66,7 +66,7 @@ export function findHeader(text: string, wanted: ReadonlySet<string>): Header | 
   return { ok: false, line, message };
 }
 
-/** Returns the variables for the names of columns. A name that is a valid variable always stays as it is. */
+/** Returns a variable name for each column. A column name that is already a valid variable name is kept. */
 export function fieldNames(columns: readonly string[]): string[] {
   const names = columns.map((name) => name.trim());
   const taken = new Set(names.filter(isVariable));
@@ -75,7 +75,7 @@ export function fieldNames(columns: readonly string[]): string[] {
     if (isVariable(name)) return name;
     const variable = variableName(name);
     if (variable === "") return takeName(`column${i + 1}`, taken);
-    // Two columns with the same name get the same variable, so that a use of it is reported as ambiguous.
+    // Columns with the same name get the same variable, so that using the variable is reported as ambiguous.
     return derived.getOrInsertComputed(name, () => takeName(variable, taken));
   });
 }
@@ -111,14 +111,14 @@ function readingsOf(lines: readonly Line[], separator: string): Reading[] {
   return readings;
 }
 
-/** A header of one cell has no separator to show. Such a file counts as separated by commas, as in RFC 4180. */
+/** Returns true if the header fits the separator. A single column counts as comma-separated, as in RFC 4180. */
 function showsSeparator({ cells, separator }: Reading): boolean {
   return (
     cells.length > 1 || (separator === "," && (cells[0]!.isQuoted || !/[;\t]/.test(cells[0]!.written.trimStart())))
   );
 }
 
-/** The first line may always be the header. A later one must have several names, and only single cells above it. */
+/** The first line can always be the header. A later line needs several names, and only one-cell lines above it. */
 function looksLikeHeader({ cells, title }: Reading): boolean {
   if (title.length === 0) return true;
   const names = filled(cells);
@@ -129,14 +129,14 @@ function looksLikeHeader({ cells, title }: Reading): boolean {
   );
 }
 
-/** Returns the criteria for a reading, the most important first. Higher is better. */
+/** Returns the scores of a candidate header, the most important first. Higher is better. */
 function rankOf(reading: Reading, wanted: ReadonlySet<string>): number[] {
   const { cells, rows, separator, tail, title } = reading;
   const variables = cells.filter(({ value }) => isVariable(value.trim())).length;
   const fitting = rows.filter((row) => row.cells.length >= usedWidth(cells) && usedWidth(row.cells) <= cells.length);
   const allFit = fitting.length === rows.length;
   const isPlain = separator === "," && title.length === 0 && variables === cells.length && (variables > 1 || allFit);
-  // A spreadsheet pads a title with separators, which leaves most of the cells below it without a name.
+  // Spreadsheets pad a title line with separators, so one filled cell above a wider row is a title, not a header.
   const isTitle = usedWidth(cells) === 1 && rows.length > 0 && usedWidth(rows[0]!.cells) > 1;
   const hasRows = fitting.length > 0 && !isTitle;
   return [countWanted(reading, wanted), isPlain, hasRows, -tail.line, variables, allFit].map(Number);
@@ -148,23 +148,23 @@ function compare(a: readonly number[], b: readonly number[]): number {
 
 function countWanted({ cells, title }: Reading, wanted: ReadonlySet<string>): number {
   const names = cells.map(({ value }) => value);
-  // Any line has a `column1`, so only names that are written out can identify a header below a title.
+  // Below a title, ignore generated names such as `column1`, because any line would match them.
   const found = title.length === 0 ? fieldNames(names) : names.map(variableName);
   const lowered = (all: Iterable<string>): Set<string> => new Set(Array.from(all, (name) => name.toLowerCase()));
-  // Names in another letter case count too, but all of them together for less than one that is exact.
+  // A case-insensitive match counts too, but one exact match outweighs all case-insensitive matches together.
   return (
     new Set(found).intersection(wanted).size + lowered(found).intersection(lowered(wanted)).size / (wanted.size + 1)
   );
 }
 
-/** Returns true if the supposed title may be the real header or a row, which must never be dropped in silence. */
+/** Returns true if a line of the title may really be the header or a data row, which must not be dropped silently. */
 function hasRowAbove({ cells, tail, title }: Reading): boolean {
   if (tail.followsEmptyLine) return false;
   const width = filled(cells).length;
   return title.some((above) => (width > 1 ? filled(above).length === width : isVariable(above[0]!.value)));
 }
 
-/** Returns true if a line such as `# name` stands above one that gives the same variables. */
+/** Returns true if `upper` is a line such as `# name`, and `lower` is a later line with the same column names. */
 function mayBeTitleOf(upper: Reading, lower: Reading): boolean {
   const [above, below] = [upper, lower].map(({ cells }) => filled(cells).map(({ value }) => value));
   const isSame = String(above!.map(variableName)) === String(below!.map(variableName));

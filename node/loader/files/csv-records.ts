@@ -1,4 +1,4 @@
-// Splits CSV text with a known separator into records, and keeps the line and the spelling of each value.
+// Splits CSV text with a known separator into records, and keeps the line number and raw text of each value.
 
 import { type CsvError, CsvScanner, type Tail } from "./csv-scanner.ts";
 
@@ -24,22 +24,22 @@ export interface Records {
   readonly error: CsvError | null;
 }
 
-/** Takes in the records of a file one by one. */
+/** A visitor that receives the records of a file one by one. */
 export interface Survey {
   add(record: CsvScanner): void;
 }
 
-/** The result of reading a file once, and how it has to be read. */
+/** The result of one pass over a file, with the parser settings that the file needs. */
 export interface Surveyed<S> {
   readonly survey: S;
   readonly error: CsvError | null;
   readonly allowsPadding: boolean;
-  /** True if the blanks around unquoted values are not a part of them. */
+  /** True if the blanks around unquoted values are padding, which is trimmed. */
   readonly isPadded: boolean;
   readonly isOneColumn: boolean;
 }
 
-/** Reads up to `maxRecords` records into a survey from `begin`. It may have to try twice, each time with a new one. */
+/** Feeds up to `maxRecords` records to a survey that `begin` creates. A second attempt creates a new survey. */
 export function surveyRecords<S extends Survey>(
   tail: Tail,
   separator: string,
@@ -64,7 +64,7 @@ export function surveyRecords<S extends Survey>(
   };
   const read = attempt(true);
   if (!read.isOneColumn && (read.error === null || read.isPadded)) return read;
-  // In a file without padding, a quote after a blank may be plain text, as RFC 4180 has it.
+  // Retry without padding, where a quote after a blank is plain text, as in RFC 4180.
   const literal = attempt(false);
   return literal.error === null ? literal : read;
 }
@@ -88,9 +88,7 @@ class RecordList implements Survey {
   }
 }
 
-/**
- * Returns the values of the records. Blanks around an unquoted value belong to it, unless the file pads its separators.
- */
+/** Returns the values of the records. Blanks around an unquoted value are kept, unless the file is padded. */
 export function valuesOf(records: readonly CsvRecord[]): string[][] {
   const padding = new Padding();
   for (const [record, { cells }] of records.entries()) {
@@ -105,17 +103,17 @@ export function isEmpty(cell: Cell): boolean {
   return cell.value === "";
 }
 
-/** A file is padded if its first record has a blank beside a separator, or all others have one after each. */
+/** Detects padding: a blank beside a separator in the first record, or after every separator in the other records. */
 class Padding {
   #isInFirstRecord = false;
-  /** This is null until a later record has a cell after a separator. */
+  /** Null until a record other than the first has a cell after a separator. */
   #isInAllOthers: boolean | null = null;
 
   get isFound(): boolean {
     return this.#isInFirstRecord || this.#isInAllOthers === true;
   }
 
-  /** Takes in a cell in which something is written. Its record has `count` cells. */
+  /** Records a non-empty cell. `count` is the number of cells in its record. */
   add(record: number, cell: number, count: number, startsBlank: boolean, endsBlank: boolean): void {
     if (record === 0) this.#isInFirstRecord ||= (cell > 0 && startsBlank) || (cell < count - 1 && endsBlank);
     else if (cell > 0) this.#isInAllOthers = startsBlank && this.#isInAllOthers !== false;

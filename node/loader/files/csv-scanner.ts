@@ -1,5 +1,5 @@
-// Finds the records and cells of CSV text in place. It allocates nothing for a cell, because a file may have millions of
-// rows, and the libraries that keep the spelling of each cell need many seconds for those.
+// Scans CSV text for records and cells without allocating memory for each cell. A file may have millions of rows, and
+// the libraries that keep each cell's raw text need many seconds for such a file.
 
 const QUOTE = 0x22;
 const LINE_FEED = 0x0a;
@@ -22,10 +22,10 @@ export interface Tail {
 
 /** The offsets of a cell. The scanner uses the object again for the next record. */
 export interface Span {
-  /** The cell is written from one separator to the next. */
+  /** The offsets of the cell's raw text, from one separator to the next. */
   from: number;
   to: number;
-  /** The value lies inside the quotes, or inside the blanks around it if it has no quotes. */
+  /** The offsets of the value: inside the quotes, or without the surrounding blanks if the cell has no quotes. */
   valueFrom: number;
   valueTo: number;
   isQuoted: boolean;
@@ -86,7 +86,7 @@ export class CsvScanner {
     }
     this.#at += bytes[this.#at] === CARRIAGE_RETURN && bytes[this.#at + 1] === LINE_FEED ? 2 : 1;
     this.#nextLine++;
-    // Several pairs of quotes are the way to write a row of empty values.
+    // A row of quoted empty cells, such as `"",""`, counts as a row of empty values.
     return hasText || (hasQuotes && this.count > 1);
   }
 
@@ -122,7 +122,7 @@ export class CsvScanner {
     return this.#isCellEnd(this.#at) || this.#fail(TEXT_AFTER_QUOTE);
   }
 
-  /** Most bytes of a file pass through this loop, so it rules them out with two comparisons. */
+  /** This is the hot loop, so two cheap comparisons skip most bytes before `#isCellEnd` is called. */
   #endOfPlainText(from: number): number {
     const { bytes } = this;
     const separatorStart = this.#separator[0];

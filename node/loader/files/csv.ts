@@ -43,7 +43,7 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
 
 /** Finds the number of columns, and the rows that have another number of cells. */
 class Shape implements Survey {
-  /** A column after the last name exists only if it has a value. Otherwise the lines just end with a separator. */
+  /** The column count. An unnamed column at the end counts only if it has a value, so trailing separators are ignored. */
   width = 1;
   /** Maps each number of cells to the line of the first row that has it. */
   readonly firstLines = new Map<number, number>();
@@ -64,8 +64,8 @@ class Shape implements Survey {
   }
 
   /**
-   * Reports the first row that does not fit the header. Rows may have more separators than the header only if all of
-   * them do, because an extra one in a single row may be an unquoted part of a value.
+   * Reports the first row that does not fit the header. Extra separators are allowed only if every row has them,
+   * because an extra separator in a single row may be part of an unquoted value.
    */
   unevenRow(separator: string): CsvError | null {
     const { width } = this;

@@ -11,14 +11,15 @@ import { parseTemplate } from "../../plan/syntax/template.ts";
 import type { TlsSettings } from "../../plan/types.ts";
 import { readBlob } from "./blobs.ts";
 
-/** Checking a row takes about a millisecond. A fault in a later row fails the requests that use it. */
+/** Only the first rows are checked, at about 1 ms each. A bad certificate in a later row fails its requests. */
 const CHECKED_ROWS = 1_000;
 
-/** Errors show a path, so a key without its PEM lines must not pass for one. Base64 has no dot. */
+/** Requires an extension, so that a bare Base64 key (it has no dot) is not taken for a path and shown in an error. */
 const FILE_NAME = /^[^\r\n]{1,1000}\.\w{1,8}$/;
 
 /**
- * Adds the files to `files` and returns their paths. Only a template of text and the fields of one table names files.
+ * Adds the certificate and key files to `files` and returns their paths. A path is resolved only if its template
+ * consists of literal text and fields of a single table.
  * @throws LoadswarmError PLAN_UNREADABLE, PLAN_INVALID, PLAN_TOO_LARGE
  */
 export function readIdentityFiles(
@@ -60,7 +61,7 @@ export function readIdentityFiles(
   return paths;
 }
 
-/** Returns texts and the numbers of columns, or null if the template needs anything else. */
+/** Splits a template into literal strings and column indexes. Returns null if it uses anything but `fields`. */
 function partsOf(template: string, fields: readonly string[]): (string | number)[] | null {
   const parsed = parseTemplate(template);
   if (!parsed.ok) return null;

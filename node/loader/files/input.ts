@@ -1,4 +1,4 @@
-// Reads what a user has named as the test. It reads no more than is asked for, and a pipe only once.
+// Reads the file, pipe or URL that a user gave as the test. Reading is lazy, and a pipe is read only once.
 
 import { type Stats, existsSync } from "node:fs";
 import { usageError } from "../../common/errors.ts";
@@ -8,7 +8,7 @@ import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
 import { headOf, readBoundedBytes, statsOf } from "./bounded-file.ts";
 import { textOf } from "./plan-file.ts";
 
-/** Every format that the loader knows shows what it is within this many bytes. */
+/** Every format that the loader knows can be recognised from this many bytes at the start of the file. */
 const HEAD_BYTES = 64 * 1024;
 
 /** Matches `localhost` or a host with a port, which curl and other tools take for a URL. */
@@ -26,7 +26,7 @@ export class Input {
   #bytes: Buffer | null | undefined;
   #text: string | undefined;
 
-  /** @throws LoadswarmError USAGE for what is meant as a URL and is none */
+  /** @throws LoadswarmError USAGE if `name` looks like a URL but is not a valid one */
   constructor(name: string) {
     this.name = name;
     this.shownName = maskUrl(name);
@@ -42,14 +42,14 @@ export class Input {
     return this.#stats?.isDirectory() ?? false;
   }
 
-  /** Returns the first bytes, also of a file that is too large for a plan. It returns none if they cannot be read. */
+  /** Returns the first bytes, even if the file is too large for a plan. The buffer is empty if reading fails. */
   head(): Buffer {
     if (this.url !== null) return Buffer.alloc(0);
     try {
       const bytes = this.isFile ? headOf(this.name, HEAD_BYTES) : this.#read();
       return bytes?.subarray(0, HEAD_BYTES) ?? Buffer.alloc(0);
     } catch {
-      // The source that reads the whole file reports why it cannot.
+      // The error is reported later, when the whole file is read.
       return Buffer.alloc(0);
     }
   }
@@ -61,8 +61,8 @@ export class Input {
   }
 
   /**
-   * Returns all bytes, or null if there are more than `maxBytes`. A pipe of which the head was read has the limit of a
-   * plan. Throws the errors of the file system unchanged.
+   * Returns all bytes, or null if there are more than `maxBytes`. If `head` has already read a pipe, the size limit of
+   * a plan applies instead. Throws the errors of the file system unchanged.
    */
   bytes(maxBytes: number): Buffer | null {
     if (this.#bytes === undefined) this.#bytes = readBoundedBytes(this.name, maxBytes);

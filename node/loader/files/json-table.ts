@@ -10,7 +10,7 @@ import type { ReadTable } from "./read-table.ts";
 const [QUOTE, BACKSLASH] = [0x22, 0x5c];
 const [OPENING_BRACE, CLOSING_BRACE, OPENING_BRACKET, CLOSING_BRACKET] = [0x7b, 0x7d, 0x5b, 0x5d];
 const NOT_BLANK = /[^ \t\r\n]/g;
-/** Matches a number that JavaScript may write differently, such as a long id or 1.50. It may also match in a string. */
+/** Matches a number that parsing may change, such as a long id or 1.50. It may also match inside a string. */
 const RESPELLED_NUMBER = /[:,[]\s*(?:-?[\d.]{16}|-?\d+(?:\.\d*0\b|(?:\.\d+)?[eE])|-0\b|-?0\.0{6})/;
 const EXPECTED = "a table is an array of objects, or one object on each line";
 
@@ -83,7 +83,7 @@ function* objectSpans(text: string): Generator<readonly [from: number, to: numbe
   if (at < text.length) throw new JsonError(at, `${whatIsAt(text, at)} after the ] that closes the array`);
 }
 
-/** The rest of the text is not shown, because a table may hold passwords. */
+/** Describes one character for an error. More text is not shown, because a table may contain passwords. */
 function whatIsAt(text: string, at: number): string {
   return text[at] === "/" ? "has a comment" : `has ${JSON.stringify(String.fromCodePoint(text.codePointAt(at)!))}`;
 }
@@ -111,7 +111,7 @@ function parseObject(text: string, at: number): Record<string, unknown> {
   try {
     return JSON.parse(text, RESPELLED_NUMBER.test(text) ? asWritten : undefined) as Record<string, unknown>;
   } catch (error) {
-    // Other messages of the parser quote the text.
+    // Use only messages of the form "… in JSON at position N", because V8's other messages quote the user's data.
     const [, flaw, position] = /^([^"]*) in JSON at position (\d+)/.exec((error as Error).message) ?? [];
     if (flaw === undefined)
       throw new JsonError(at, "has a value that JSON does not allow, such as NaN or text without double quotes");

@@ -26,7 +26,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
 
 export interface LoadedPlan {
-  /** The origins that the source of a script spells out, if its loader can tell. Its plan has no targets. */
+  /** The origins that appear literally in a script's source, if known. The plan of a script has no `targets`. */
   readonly origins?: readonly string[];
   readonly plan: Plan;
   /** The document is the canonical JSON that gets published, with small data tables inlined. */
@@ -35,7 +35,7 @@ export interface LoadedPlan {
   readonly files: readonly string[];
   /** The content of each entry of the plan's `files`, by its SHA-256. */
   readonly blobs: ReadonlyMap<string, Uint8Array>;
-  /** The warnings name what is valid but probably not meant. */
+  /** Warnings about settings that are valid but probably unintended. */
   readonly warnings: readonly PlanDiagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
   readonly basePath?: string;
@@ -48,14 +48,14 @@ export interface TextSource extends FileSource {
 }
 
 /**
- * Validates the text of a plan. `defaultTarget` applies if the plan sets no target, and `target` replaces the one that
- * it sets. `env` has the values for `env.NAME`.
+ * Validates the text of a plan. `defaultTarget` applies if the plan sets no target, and `target` overrides the plan's
+ * target. `env` has the values for `env.NAME`.
  * @throws PlanError with all diagnostics; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function loadPlanText(text: string, source: TextSource): LoadedPlan {
   const { name: file, defaultTarget = null, target = null, env = {} } = source;
   const loaded = parseOrThrow(text, file, defaultTarget, target, env);
-  // A plan in compact JSON is read without positions.
+  // A plan in compact JSON is parsed without positions, so its warnings must be located in the text here.
   const isPlaced = loaded.warnings.every(({ line, column }) => line > 1 || column > 1);
   const placed = isPlaced ? loaded.warnings : placedIn(text, loaded.warnings);
   const files: string[] = [];
@@ -72,7 +72,7 @@ export function loadPlanText(text: string, source: TextSource): LoadedPlan {
   return { ...loaded, plan: parsed.plan, document: parsed.document, files, blobs, warnings };
 }
 
-/** Returns the warnings that only the files brought to light. The cells of a CSV file are data, whatever they hold. */
+/** Returns the warnings that are new after the files were added. Warnings about table cells, which are data, are dropped. */
 function foundWithFiles(warnings: readonly PlanDiagnostic[], before: readonly PlanDiagnostic[]): PlanDiagnostic[] {
   const known = new Set(before.map(({ message }) => message));
   return warnings.filter(({ path, message }) => path !== "" && !known.has(message) && !/^data.*\.rows\[/.test(path));
@@ -80,7 +80,7 @@ function foundWithFiles(warnings: readonly PlanDiagnostic[], before: readonly Pl
 
 /** Returns the document with the files that it refers to, and adds their paths to `files`. */
 function withFiles(document: string, source: FileSource, files: string[]): Pick<LoadedPlan, "document" | "blobs"> {
-  // The tables come last, because they stay in the document only if it has room for them.
+  // Add the .proto types before the tables, because a table is inlined only if the document still has room.
   const withTypes = withProtoFiles(document, source, files);
   const references = fileReferences(document);
   if (references.length === 0 && !hasIdentityRows(document)) return { document: withTypes, blobs: new Map() };
@@ -153,7 +153,7 @@ export function readText(
   return textOf(() => readBoundedBytes(file, maxBytes), maxBytes, hint, named, isOnlyInComments);
 }
 
-/** Like `readText`, for the bytes that `read` returns. It returns null if they exceed `maxBytes`. */
+/** Decodes the bytes that `read` returns. `read` must return null if they exceed `maxBytes`, which is an error. */
 export function textOf(
   read: () => Buffer | null,
   maxBytes: number,

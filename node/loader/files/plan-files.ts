@@ -1,4 +1,4 @@
-// Finds the bytes of a loaded plan's files under the names by which its code asks for them.
+// Maps the name of each file of a loaded plan to the file's bytes. The plan's code opens files by these names.
 
 import type { LoadedPlan } from "./plan-file.ts";
 

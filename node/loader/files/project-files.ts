@@ -1,4 +1,4 @@
-// Finds the files of a test that another program runs, which travel to the agents with their folders.
+// Finds the files of a test that an external program runs. They are sent to the agents with their folder structure.
 
 import { globSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, extname, relative, resolve, sep } from "node:path";
@@ -28,7 +28,7 @@ export function commonFolder(folders: readonly string[]): string {
   return root;
 }
 
-/** Returns the name of the file with the characters that the name of a plan may have. */
+/** Derives a valid plan name from a file name, or returns `otherwise` if no valid character is left. */
 export function planNameOf(file: string, otherwise: string): string {
   const name = basename(file, extname(file));
   return (
@@ -39,7 +39,7 @@ export function planNameOf(file: string, otherwise: string): string {
   );
 }
 
-/** Returns false also for a text that can be no path, such as one that is too long. */
+/** Never throws: a string that cannot be a path, for example because it is too long, gives false. */
 export function isFile(path: string): boolean {
   return statsOf(path)?.isFile() ?? false;
 }

@@ -12,8 +12,8 @@ const require = createRequire(import.meta.url);
 type Json = Record<string, unknown>;
 
 /**
- * Builds the descriptor for `methods`, each written as `package.Service/Method`. If one is missing, the descriptor also
- * lists the other available methods, for the error message. The plan's messages put the types `named` into an `Any`.
+ * Builds the descriptor for `methods`, each written as `package.Service/Method`. If a method is missing, the descriptor
+ * also lists the available methods, for the error message. `named` lists the types that the plan packs into an `Any`.
  */
 export function descriptorOf(root: Root, methods: readonly string[], named: readonly string[] = []): Descriptor {
   const { Service } = require("protobufjs") as typeof import("protobufjs");
@@ -49,8 +49,8 @@ function need(type: Type | Enum, needed: Set<ReflectionObject>): void {
 }
 
 /**
- * An `Any` may hold any message, so the other messages of the files are added for as long as the plan has room. Those
- * that describe .proto files themselves are large and left out, unless the plan names one.
+ * An `Any` may hold any message type, so this adds the files' other message types while the plan has room. The types
+ * that describe .proto files themselves are large, so they are added only if the plan names them.
  */
 function needForAny(root: Root, named: readonly string[], needed: Set<ReflectionObject>): void {
   for (const type of named.map((name) => typeOfUrl(root, name))) if (type !== null) need(type, needed);

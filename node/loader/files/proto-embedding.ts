@@ -10,7 +10,7 @@ interface Settings {
   readonly reflect?: boolean;
 }
 
-/** Returns the canonical document unchanged if it names no file. Otherwise the caller must parse the result again. */
+/** Returns `document` unchanged if it names no .proto file. Otherwise the caller must parse the result again. */
 export function withEmbeddedProtos(document: string, folder: string, disk: Files): string {
   const values = JSON.parse(document) as { protos?: Settings | NonNullable<Settings["files"]> };
   const { protos = {} } = values;

@@ -27,7 +27,7 @@ export function readProtos(
   const absent = included.find((path) => !exists(path));
   if (absent !== undefined)
     throw invalid(`the import path ${absent} does not exist`, "The folders of importPaths are relative to the plan.");
-  // The imports of a file are resolved from the path that was used, not from its real path.
+  // A file's imports are resolved relative to the path as given, without following symbolic links.
   const sourceOf = (path: string): Source => ({
     path,
     identity: files.find(path) ?? path,
@@ -78,7 +78,7 @@ function invalid(message: string, hint: string, cause?: unknown): LoadswarmError
   return new LoadswarmError("PLAN_INVALID", message, hint, cause);
 }
 
-/** A built-in file has a relative path, and so it has no folder. */
+/** Returns the parent folders of a file. A built-in .proto file has a relative path, and no parent folders. */
 function foldersAbove(path: string): string[] {
   const folders: string[] = [];
   if (resolve(path) !== path) return folders;

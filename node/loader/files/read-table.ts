@@ -13,7 +13,7 @@ export interface ReadTable {
   readonly isText: boolean;
 }
 
-/** Returns the table in the form in which it stands in a plan, where every cell is text. */
+/** Converts a packed table to the inline form of a plan, in which every cell is a string. */
 export function unpacked({ fields, rowCount, bytes }: ReadTable): DataTable {
   const table = new PackedTable(bytes.buffer);
   const rows = Array.from({ length: rowCount }, (_, row) => fields.map((__, column) => table.text(row, column) ?? ""));

@@ -56,7 +56,7 @@ function textOf(bytes: Uint8Array, named: string): string {
   }
 }
 
-/** Only an agent can check what comes from a secret. */
+/** Checks the TLS files. If the passphrase is a template, such as a secret, only an agent can check the key. */
 export function checkTls(tls: TlsSettings | undefined, files: ReadonlyMap<string, Uint8Array>, planName: string): void {
   if (tls === undefined) return;
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((name) => {

@@ -1,4 +1,4 @@
-// Reads the CSV and JSON files of a plan's data tables, and decides which tables stand in the plan itself.
+// Reads the CSV and JSON files of a plan's data tables, and decides which tables are inlined in the plan.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
@@ -10,9 +10,9 @@ import { readCsv } from "./csv.ts";
 import { readJsonTable } from "./json-table.ts";
 import { type ReadTable, unpacked } from "./read-table.ts";
 
-/** The columns of a larger CSV file are first looked for in this much of it, so that it is read whole only once. */
+/** A first pass finds a CSV file's columns in this many characters, so that the whole file is parsed only once. */
 const PREVIEW_CHARS = 4 * LIMITS.textBytes;
-/** A larger table is not even tried in the plan. One that is a bit smaller may fit if it has many unused columns. */
+/** Larger tables are never inlined. A table near this size may still fit if most of its columns are unused. */
 const MAX_INLINED_BYTES = 8 * LIMITS.textBytes;
 
 export interface TableFile {
@@ -24,8 +24,8 @@ export interface TableFile {
 }
 
 /**
- * Returns the document with its tables, and the files that some of them have become. A table stays in the document
- * whenever it can, because a run without files needs no preparation.
+ * Returns the document with the inlined tables, and the other tables as packed files. A table is inlined whenever it
+ * fits, because a run without files needs no preparation.
  * @throws LoadswarmError PLAN_INVALID
  */
 export function withTableFiles(
@@ -44,7 +44,7 @@ export function withTableFiles(
   }
   for (;;) {
     const packed: Record<string, Uint8Array> = {};
-    // The tables keep the order of the plan, on which the names of clashing columns depend.
+    // Keep the tables in the plan's order, because the order decides how columns with the same name are renamed.
     const entries = files.map(({ table: name }) => {
       const { fields, rowCount, bytes } = tables.find(([each]) => each === name)![1];
       const file = `data:${name}`;
@@ -59,7 +59,7 @@ export function withTableFiles(
   }
 }
 
-/** The entries of the files are measured with empty content, to which each needs at most nine more digits. */
+/** Estimates the document's size with its `files` entries. Each is measured as empty, plus nine digits for its size. */
 function sizeWithFiles(document: string, names: readonly string[]): number {
   const empty = Object.fromEntries(names.map((name) => [name, new Uint8Array(0)]));
   return Buffer.byteLength(withBlobs(document, empty).document) + 9 * names.length;

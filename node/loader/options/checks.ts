@@ -9,7 +9,7 @@ import type { OptionSpec } from "./spec.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Maps a key of the plan that a URL becomes to the flag that sets it. */
+/** For the plan that is generated from a URL, maps each key to the flag that sets the key. */
 const FLAG_OF_KEY = new Map([
   ["headers", "--header"],
   ["body", "--body"],
@@ -41,7 +41,7 @@ export function checkTarget(target: string | null): void {
   );
 }
 
-/** Reports an error in a part of the plan that a flag has set by that flag, because the user has no such line. */
+/** If a plan error is in a key that a flag set, reports the flag instead, because the user never wrote that key. */
 export function blamingFlags<T>(load: () => T): T {
   try {
     return load();
@@ -76,7 +76,7 @@ const CLOSING_HINT =
   "In a plan, write http: { close: close } under defaults or in a scenario. A k6 script takes --no-connection-reuse. " +
   "loadswarm convert turns an Artillery file into a plan.";
 
-/** Says what a file does in place of a flag that it does not take. */
+/** Hints for flags that a plan or script file does not accept. Each says how to get the same effect. */
 export const HINTS_FOR_FILES: ReadonlyMap<string, string> = new Map([
   ["disable-keepalive", CLOSING_HINT],
   ["no-connection-reuse", CLOSING_HINT],

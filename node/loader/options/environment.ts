@@ -1,13 +1,13 @@
-// Decides which variables of the system a script gets. k6 gives it all of them, but here they travel to every agent.
+// Decides which environment variables a script gets. k6 passes all of them, but here they are sent to every agent.
 
 export type Variables = Readonly<Record<string, string>>;
 
 export interface VisibleUses {
-  /** The script can be seen to read these variables. */
+  /** The variables that the script's source names explicitly. */
   readonly names: ReadonlySet<string>;
-  /** True if the script also uses `__ENV` in a way that its text does not show, such as `__ENV[name]`. */
+  /** True if the script also uses `__ENV` with names that are known only at run time, as in `__ENV[name]`. */
   readonly isComputed: boolean;
-  /** Each matches the names that an expression such as `"TOKEN_" + n` in `__ENV[…]` can give. */
+  /** One pattern for each computed key, such as `__ENV["TOKEN_" + n]`. It matches the names that the key can have. */
   readonly patterns: readonly RegExp[];
 }
 
@@ -15,7 +15,7 @@ export interface VisibleUses {
 const USE =
   /__ENV\??\.(?!hasOwnProperty\b)(\w+)|__ENV(?:\?\.)?\[\s*["'`](\w+)["'`]\s*\]|["'](\w+)["']\s+in\s+[\w$.]{0,40}__ENV|\{([^{}]{0,2000})\}\s*=\s*[\w$.]{0,40}__ENV\b(?![.[])|(typeof\s+[\w$.]{0,40})?__ENV\b/g;
 
-/** The compiler puts this test for an undefined global in front of each use. */
+/** Matches the check for an undefined global that the compiler inserts before each use of `__ENV`. */
 const GUARD = /\("__ENV" in [^()]*\("__ENV"\)\)\./g;
 
 export function usesOf(compiled: string): VisibleUses {
@@ -32,15 +32,15 @@ export function usesOf(compiled: string): VisibleUses {
       isComputed ||= /\.\.\.|\[/.test(pattern);
     }
   }
-  // A helper such as `setting("BASE_URL")` gets its names as strings.
+  // Treat upper-case string literals as variable names, for helpers such as `setting("BASE_URL")`.
   if (isComputed) for (const [, name] of code.matchAll(/["'`]([A-Z][A-Z\d_]+)["'`]/g)) names.add(name!);
   return { names, isComputed, patterns: isComputed ? patternsIn(code) : [] };
 }
 
-/** A fixed part that is shorter, such as `_`, would send along variables that the script has nothing to do with. */
+/** A pattern needs this many literal characters. Fewer, such as `_`, would send unrelated variables to the agents. */
 const MIN_FIXED_LENGTH = 3;
 
-/** Reads the fixed parts of templates and concatenations. Whatever else they have may be any part of a name. */
+/** Builds a pattern for each computed `__ENV[…]` key. Literal parts must match, and other parts are wildcards. */
 function patternsIn(code: string): RegExp[] {
   return [...code.matchAll(/__ENV\)*(?:\?\.)?\[((?:[^[\]]|\[[^[\]]{0,200}\]){1,300})\]/g)].flatMap(([, key]) => {
     const [, inner] = /^\(?(.*?)\)?\.toUpperCase\(\)$/s.exec(key!) ?? [];
@@ -51,7 +51,7 @@ function patternsIn(code: string): RegExp[] {
       .join("");
     if (source.replaceAll("*", "").length < MIN_FIXED_LENGTH) return [];
     if (inner === undefined) return [new RegExp(`^${source.replace(/\*+/g, "\\w*")}$`)];
-    // `${user}_secret` in capitals would match the secrets of other programs, so the rest must be a text of the script.
+    // Wildcards match only the script's string literals, or `${user}_secret` would match other programs' secrets.
     const words = new Set(Array.from(code.matchAll(/["'`](\w{1,64})["'`]/g), ([, word]) => word));
     return [new RegExp(`^${source.replace(/\*+/g, `(?:${[...words].join("|")})`).toUpperCase()}$`)];
   });
@@ -63,7 +63,7 @@ export function systemVariables(env: Readonly<Record<string, string | undefined>
   return Object.fromEntries(entries) as Variables;
 }
 
-/** Returns a `__ENV` that lists only `listed`, and adds to `read` each other variable of the system that is read. */
+/** Returns a `__ENV` that starts with `listed`. Reading any other `system` variable adds its name to `read`. */
 export function watchedEnv(listed: Variables, system: Variables, read: Set<string>): Variables {
   const reveal = (target: Record<string, string>, name: string | symbol): Record<string, string> => {
     if (typeof name === "string" && !Object.hasOwn(target, name) && Object.hasOwn(system, name) && !read.has(name)) {

@@ -121,7 +121,7 @@ export const MIN_AGENTS = option(
 
 export const DRY_RUN = toggle("dry-run", "check everything, describe the load and send nothing");
 
-/** Only the commands that follow the run of a script can write what these ask for. */
+/** These options write results, so they work only in commands that follow a script's run. */
 export const SCRIPT_OUTPUTS = [
   flag("summary-export", "string", "FILE", "write the summary of a script in the format of k6's --summary-export"),
   flag(
@@ -135,7 +135,7 @@ export const SCRIPT_OUTPUTS = [
 
 export const SOURCE = [...LOAD, ...URL_LOAD, ...REQUEST, ...INPUTS, ...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS] as const;
 
-/** A command may accept only some of the options. */
+/** The parsed options. All are optional, because a command may accept only some of them. */
 export type SourceValues = Partial<Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS] }>> & {
   /** Asks for the zones of the agents that will run the test. It is absent if the command knows no swarm. */
   readonly swarmZones?: () => Promise<readonly string[]>;

@@ -34,7 +34,7 @@ export interface OptionSpec {
   readonly bare?: string;
   readonly min?: number;
   readonly max?: number;
-  /** The option ignores the environment and the config file, where its name belongs to another command's option. */
+  /** If true, the environment and the config file cannot set the option, as another command may use the same name. */
   readonly flagOnly?: boolean;
 }
 
@@ -52,7 +52,7 @@ export function option<N extends string, T extends keyof Types>(
   return { name, type, default: unset, value, help, ...details };
 }
 
-/** Like `option`, for what a variable or a shared config file must not change unseen, such as a request's details. */
+/** Defines an option that only a flag can set, so that a variable or a shared config file cannot change it unnoticed. */
 export const flag: typeof option = (name, type, value, help, details) =>
   option(name, type, value, help, { ...details, flagOnly: true });
 
@@ -110,7 +110,7 @@ export function parseOption(spec: OptionSpec, text: string, source: string, code
     case "duration": {
       if (spec.name === "duration" && text === FOREVER) return FOREVER_MS;
       const read = readDuration(text);
-      // curl and hey take the body with -d.
+      // In curl and hey, -d sets the body, so point those users to --body.
       const hint =
         spec.short === "d" && /[{=@]/.test(text) ? "To send a body, use --body." : `${spec.name}: ${spec.help}`;
       if (!read.ok) throw new LoadswarmError(code, `${source}: ${read.message}`, hint);

@@ -9,14 +9,14 @@ import { isScriptFile } from "../../common/script-file.ts";
 import { MIN_AGENTS, SOURCE, type SourceValues } from "../options/source-options.ts";
 import { type OptionSpec, parseOption } from "../options/spec.ts";
 
-/** Each file costs the agent a request to its peers. */
+/** The number of files is limited, because the agent sends a request to its peers for each file. */
 const MAX_FILES = 2000;
 
-/** These flags of `publish` shape the load. The others name files or belong to the client. */
+/** The flags of `publish` that an upload may set. Its other flags name local files or configure the client. */
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
   target env tag environment min-agents zones trace trace-link rate-per-connection payload-size`.split(/\s+/);
 
-/** The bundler is a native program, which would read the source map that a module names wherever it lies. */
+/** Matches a source map in another folder. The bundler is a native program, so it could read any such file. */
 const DISTANT_SOURCE_MAP = /[#@] sourceMappingURL=(?!data:)\S*?[/\\%:]/;
 
 const FORM_HINT = "Send the fields source, options and file, as docs/console.md describes.";
@@ -54,7 +54,7 @@ function save(name: string, bytes: Buffer, isForScript: boolean): void {
   // The name `-` stands for stdin.
   if (!isInside(name) || name === "" || name === "-")
     throw usage(`"${name}" cannot be the name of an uploaded file`, "Use a relative path that has no `..` in it.");
-  // Without its zero bytes, the ASCII in UTF-16 reads as it does in the other encodings.
+  // Strip zero bytes, so that the pattern also matches a file in UTF-16.
   if (isForScript && DISTANT_SOURCE_MAP.test(bytes.toString("latin1").replaceAll("\0", "")))
     throw usage(`${name} names a source map in another folder`, "Remove its sourceMappingURL comment.");
   try {

@@ -20,7 +20,7 @@ const MAX_RUNNING = 2;
 const MAX_WAITING = 16;
 /** The time covers the transfer and a script's init code, which may itself take a minute. */
 const TIMEOUT_MS = 120_000;
-/** The result holds a plan, which is far shorter. */
+/** Limits the output of the child process. A valid result holds one plan, and is far shorter. */
 const MAX_RESULT_LENGTH = 2 ** 27;
 
 export interface Upload extends Omit<UploadJob, "results"> {
@@ -77,7 +77,7 @@ async function runProgram(upload: Upload, root: string, results: string | null):
   const { execArgv, env } = restrictionsOf(false);
   const flags = [
     ...execArgv,
-    // The compiler and the sandbox of a script's init code are processes.
+    // The child needs to start processes: the compiler, and the sandbox that runs a script's init code.
     "--allow-child-process",
     `--allow-fs-read=${root}`,
     `--allow-fs-write=${root}`,
@@ -91,7 +91,7 @@ async function runProgram(upload: Upload, root: string, results: string | null):
     killSignal: "SIGKILL",
   });
   yieldToAgent(child.pid);
-  // A process that refuses an upload early closes its input.
+  // The child closes its stdin if it rejects the upload early. Discard the rest of the body then.
   body.pipe(child.stdin).on("error", () => body.resume());
   const [output, errors] = [keepText(child.stdout, "first", MAX_RESULT_LENGTH), keepText(child.stderr, "first", 500)];
   try {

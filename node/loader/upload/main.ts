@@ -21,7 +21,7 @@ const FOLDER = process.cwd();
 // The permission model forbids the network too, but its error would not tell the user what to do.
 globalThis.fetch = () => Promise.reject(new Error("an agent downloads nothing for an upload"));
 
-// Code that searches for packages or .proto files must find nothing in a forbidden place, where Node would throw.
+// Make `existsSync` return false instead of throwing for forbidden paths, which import searches may try.
 const { existsSync } = fs;
 fs.existsSync = (path) => process.permission.has("fs.read", resolve(String(path))) && existsSync(path);
 syncBuiltinESMExports();
@@ -55,10 +55,10 @@ function refused(error: unknown): LoadedUpload {
   return { ok: false, faults: [problemOf(error, "")], warnings: [] };
 }
 
-/** The console can go to a line of the main file only, so the place in any other file becomes part of the message. */
+/** The console can jump only to lines of the main file, so a position in another file goes into the message. */
 function problemOf(diagnostic: Diagnostic, main: string): Diagnostic {
   const { file, line, column = 1, path, message, hint } = diagnostic;
-  // A URL has no lines, and no keys that the user wrote.
+  // If the test is a URL, omit the position and the key, which refer to a plan that the user never wrote.
   if (main.includes("://") && path !== undefined) return { message };
   const isPlaced = line !== undefined && file !== undefined && resolve(file) === resolve(main);
   const place = isPlaced || file === undefined ? "" : line === undefined ? file : `${file}:${line}:${column}`;

@@ -4,13 +4,13 @@
 import { readFileSync } from "node:fs";
 import { fileReason } from "../../common/file-errors.ts";
 
-/** This default of the specification covers one export including all its retries. */
+/** The specification's default timeout. It covers one export including all retries. */
 const TIMEOUT_MS = 10_000;
 export const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The specification asks for a warning, and not an error, about a variable that cannot be used. */
+/** An invalid variable gives a warning rather than an error, as the OpenTelemetry specification asks. */
 export class CollectorSettings {
   readonly warnings: string[] = [];
   readonly tls: object;

@@ -13,7 +13,7 @@ const MAX_SERIES_PER_REQUEST = 2000;
 export interface Naming {
   readonly resource: Pairs;
   readonly prefix: string;
-  /** If false, a rate is the two counters `NAME.occurred` and `NAME.total`, as before k6 1.4. */
+  /** If false, a Rate metric is exported as two counters, `NAME.occurred` and `NAME.total`, as before k6 1.4. */
   readonly hasOneRateCounter: boolean;
 }
 

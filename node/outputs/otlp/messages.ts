@@ -43,7 +43,7 @@ export function encodeMetrics(resource: Pairs, scope: string, metrics: readonly 
   }).finish();
 }
 
-/** Returns null for a full success. The status has already said so if the body is not protobuf. */
+/** Returns null if the collector accepted everything. A body that is not protobuf counts as success, like its status. */
 export function partialSuccessOf(body: Uint8Array): PartialSuccess | null {
   try {
     const { partialSuccess = {} } = RESPONSE.toObject(RESPONSE.decode(body), { longs: Number });
@@ -83,7 +83,7 @@ export function attributesOf(pairs: Pairs): object[] {
   return pairs.map(([key, stringValue]) => ({ key, value: { stringValue } }));
 }
 
-/** Nanoseconds since the epoch do not fit a double, so protobufjs gets their two halves. */
+/** Nanoseconds since the epoch do not fit in a double, so protobufjs gets the low and high 32 bits separately. */
 export function nanosecondsOf(ms: number): { low: number; high: number } {
   const nanoseconds = BigInt(Math.round(ms * 1000)) * 1000n;
   return { low: Number(nanoseconds & 0xffffffffn), high: Number(nanoseconds >> 32n) };

@@ -14,7 +14,7 @@ export interface OtlpOptions {
    * compression.
    */
   readonly url: string;
-  /** This path is tried if the collector does not know that of the URL. */
+  /** A fallback path, which is tried if the collector does not know the path of `url`. */
   readonly givenPath?: string;
   readonly intervalMs: number;
   /**
@@ -110,7 +110,7 @@ export class OtlpExport {
       return true;
     } catch (error) {
       const { message: reason, code } = error as NodeJS.ErrnoException;
-      // `leave` has already counted the export that it gave up.
+      // UND_ERR_DESTROYED means that `leave` abandoned this export, and has already counted it as failed.
       if (code !== "UND_ERR_DESTROYED") this.#ended(reason || String(code));
       return false;
     } finally {
@@ -121,7 +121,7 @@ export class OtlpExport {
   #reportPartial(partial: PartialSuccess | null): void {
     if (partial === null) return;
     const [atMs, hasRejected] = [this.#options.now(), partial.rejectedPoints > 0];
-    // A mere warning from the collector must not hide the first loss after it.
+    // Report the first rejected points at once, even if a warning from the collector was reported recently.
     const isWorse = hasRejected && !this.#lastPartial.hasRejected;
     if (!isWorse && atMs - this.#lastPartial.atMs < PARTIAL_INTERVAL_MS) return;
     this.#lastPartial = { atMs, hasRejected };

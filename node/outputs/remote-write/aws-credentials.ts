@@ -1,5 +1,5 @@
-// Finds Amazon's credentials in the order of its SDK for Go, which Prometheus uses. The machine's own role is never
-// asked for, so an agent without credentials fails at its start.
+// Finds AWS credentials in the same order as the AWS SDK for Go, which Prometheus uses. The EC2 instance role is never
+// queried, so an agent without credentials fails at start-up.
 
 import { invalidConfig } from "../../common/errors.ts";
 import { awsProfiles, type Profile } from "./aws-profiles.ts";
@@ -8,7 +8,7 @@ import { credential, parsedReply, type Renewable, serviceAccountToken, tokenServ
 
 /** Temporary keys are renewed this long before they expire, which covers a clock that is behind. */
 const RENEW_BEFORE_MS = 300_000;
-/** As in the SDKs, a pod's token goes without TLS only to this machine, or to the agents of ECS and EKS. */
+/** As in the AWS SDKs, a pod's token is sent over plain HTTP only to loopback or the ECS and EKS credential agents. */
 const PLAIN_HOSTS = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])$/;
 
 type Source = () => Promise<Renewable<Keys>>;
@@ -41,7 +41,7 @@ export class AwsCredentials {
     return fixedKeys((name) => this.#env[name.toUpperCase()]);
   }
 
-  /** `path` has the profiles that have led to this one. */
+  /** `path` lists the profiles that led here through `source_profile`, to detect cycles. */
   #ofProfile(name: string, all: ReadonlyMap<string, Profile>, path: string[], isOptional = false): Source | null {
     const profile = all.get(name);
     const invalid = (problem: string): Error =>

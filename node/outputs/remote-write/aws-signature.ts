@@ -16,7 +16,7 @@ export function signedHeaders(url: URL, body: Uint8Array, keys: Keys, place: str
   const [region = "", service = ""] = place.split("/");
   const time = at.toISOString().replace(/[-:]|\.\d+/g, "");
   const headers = { host: url.host, "x-amz-date": time, ...(keys.token ? { "x-amz-security-token": keys.token } : {}) };
-  // Every agent loads this file, and few need the library.
+  // Load aws4 lazily, because every agent imports this file but few sign requests.
   const { RequestSigner } = require("aws4") as typeof import("aws4");
   const request = { method: "POST", path: url.pathname + url.search, body: Buffer.from(body), region, service };
   const signer = new RequestSigner(

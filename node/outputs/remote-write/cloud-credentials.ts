@@ -1,14 +1,14 @@
-// Fetches and caches the short-lived credentials of a cloud identity. Amazon's and Azure's share this.
+// Fetches and caches the short-lived credentials of a cloud identity, for both AWS and Azure.
 
 import { readFile } from "node:fs/promises";
 import { invalidConfig } from "../../common/errors.ts";
 import { dispatcherFor, proxyFor, throughText, type TlsOptions } from "../../common/push-proxy.ts";
 
-/** A longer wait for a token service would hold up the pushes behind this one. */
+/** The timeout of a request to a token service. A longer wait would delay the queued pushes. */
 const TIMEOUT_MS = 10_000;
-/** This much of a refusal is quoted in the log. */
+/** The log quotes at most this many characters of a token service's error response. */
 const MAX_REASON_LENGTH = 400;
-/** Credentials have a few kilobytes. */
+/** The size limit of a token service's reply. Real credentials are only a few kilobytes. */
 const MAX_REPLY_BYTES = 2 ** 20;
 
 export interface Renewable<T> {
@@ -39,12 +39,12 @@ export async function serviceAccountToken(file: string): Promise<string> {
   return (await readFile(file, "utf8")).trim();
 }
 
-/** Posts a form, or without one sends a GET, and resolves to the body of the reply. */
+/** Sends a POST with `form`, or a GET if there is no form, and resolves to the body of the reply. */
 export type TokenService = (headers: Record<string, string>, form?: URLSearchParams) => Promise<string>;
 
 /**
- * The error of a refusal names the service's reason and the remedy. `tls` is called for each request, because a file
- * of certificates may be replaced. @throws LoadswarmError CONFIG_INVALID
+ * If the service refuses a request, the error includes the service's reason and `remedy`. `tls` is called for each
+ * request, because a certificate file may be replaced. @throws LoadswarmError CONFIG_INVALID
  */
 export function tokenService(
   address: string,
@@ -80,7 +80,7 @@ export function tokenService(
       void dispatcher.destroy();
     }
     if (status >= 200 && status < 300) return text;
-    // Amazon quotes the headers of a request whose signature is wrong.
+    // Mask the session token, because AWS echoes the request's headers when the signature is wrong.
     const reason = text.replace(/(x-amz-security-token:)\S+/gi, "$1***").slice(0, MAX_REASON_LENGTH);
     throw new Error(`${origin} gave no credentials (${status} ${reason}); ${remedy}`);
   };

@@ -49,7 +49,7 @@ export function writePoints(writer: Writer, { series, points }: Entry, fields: P
 /** Grafana and Prometheus's OTLP receiver use this name for the label of an exemplar. */
 export const TRACE_LABEL = "trace_id";
 
-/** Writes the exemplars of a series as a field of the open TimeSeries message. The versions differ in their labels. */
+/** Writes a series' exemplars into the open TimeSeries message. Versions 1.0 and 2.0 each pass their `writeLabel`. */
 export function writeExemplars(writer: Writer, entry: Entry, field: number, writeLabel: (id: string) => void): void {
   for (const { traceId, durationMs, endMs } of entry.exemplars ?? []) {
     writer.uint32(tag(field, BYTES)).fork().uint32(tag(1, BYTES)).fork();
@@ -93,7 +93,7 @@ function writeBuckets(writer: Writer, histogram: NativeHistogram): void {
   writeSide(writer, 11, histogram);
 }
 
-/** Writes the buckets of one sign. The field of their deltas follows that of their spans. */
+/** Writes the positive or the negative buckets. The deltas have the field number `spansField + 1`. */
 function writeSide(writer: Writer, spansField: number, { spans, deltas }: NativeBuckets): void {
   for (const { offset, length } of spans) {
     writer.uint32(tag(spansField, BYTES)).fork();

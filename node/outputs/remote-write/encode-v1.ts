@@ -17,7 +17,7 @@ export function encodeV1(batch: Batch): Uint8Array {
     writePoints(writer, entry, V1_FIELDS);
     writer.ldelim();
     if (!entry.exemplars?.length) continue;
-    // Prometheus 2 reads the exemplars of a message before its histograms, and drops those of a series that is new.
+    // Exemplars get a second message: Prometheus 2 reads them before histograms, and drops them if the series is new.
     writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labels.getOrInsertComputed(entry.series, labelsOf));
     writeExemplars(writer, entry, 3, (id) =>
       writer.uint32(tag(1, BYTES)).string(TRACE_LABEL).uint32(tag(2, BYTES)).string(id),

@@ -50,9 +50,9 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
     });
     const [status, text] = [response.statusCode, await beginningOf(response.body)];
     if (identity !== undefined && (status === 401 || status === 403)) {
-      // An error keeps the samples queued, because a token may have expired and a new role takes minutes to apply.
+      // Throw so that the samples stay queued: the token may have expired, or a new role may take minutes to apply.
       identity.forget();
-      // Amazon quotes the signed headers after the first line, and one of them is the session token.
+      // Keep only the first line, because AWS then echoes the signed headers, including the session token.
       const reason = `${status} ${text.split(/\n|\\n/)[0]}`.trim();
       throw new Error(`the receiver refused the identity (${reason}); ${identity.remedy}`);
     }
@@ -76,10 +76,7 @@ function toResponse(
   };
 }
 
-/**
- * Returns the start of a response body. Leaving the loop early discards the rest, and closes the connection if much is
- * left.
- */
+/** Returns the start of a response body and discards the rest, which closes the connection if much is left. */
 async function beginningOf(body: AsyncIterable<Buffer>): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;

@@ -22,19 +22,19 @@ export interface K6SeriesOptions {
   readonly hasHistograms: boolean;
   /** The value of the label `instance`, which tells agents apart. If it is empty, the series have only k6's labels. */
   readonly instance: string;
-  /** A statistic of a trend does not count as a series here. */
+  /** The limit on k6 series. The gauges for a trend's statistics are not counted separately. */
   readonly maxSeries: number;
   now(): number;
   onEvent(event: SenderEvent): void;
-  /** Is called when encoding throws, which indicates a bug. */
+  /** Called when encoding throws, which indicates a bug. */
   onError(error: unknown): void;
 }
 
-/** The last push waits at most this long for the receiver, for every four of its parts. */
+/** The final push waits this long for the receiver, or longer in proportion if the push has more than four parts. */
 const DRAIN_MS = 3000;
-/** A push is encoded in parts of this many totals, which take about 25 ms each. Heartbeats are sent between them. */
+/** A push is encoded in parts of this many totals (about 25 ms each), so that heartbeats can be sent in between. */
 const TOTALS_PER_PART = 500;
-/** The parts of one push look like a backlog to the sender, so its usual pause would delay them for seconds. */
+/** A short pause between parts. The sender treats the parts as a backlog, and its usual pause would add seconds. */
 const PAUSE_MS = 10;
 const UNITS = { default: "", time: "_seconds", data: "_bytes" } as const;
 
@@ -43,7 +43,7 @@ export class K6Series {
   readonly #options: K6SeriesOptions;
   readonly #http: HttpPost;
   readonly #sender: RemoteWriteSender;
-  /** Each part has a table, by its number. */
+  /** One series table for each part of a push, by the number of the part. */
   readonly #tables = new Map<number, SeriesTable>();
   #pushing: Promise<void> = Promise.resolve();
   #pending = 0;
@@ -76,7 +76,7 @@ export class K6Series {
     return this.#pending > 0;
   }
 
-  /** Pushes the series that exist now, even if they are forgotten before their turn. */
+  /** Pushes the series that exist now, even if they are removed from `totals` before they are encoded. */
   push(): void {
     const parts = Map.groupBy(this.totals.all(), ({ number }) => Math.floor(number / TOTALS_PER_PART));
     this.#pending++;
@@ -140,7 +140,7 @@ export class K6Series {
   }
 }
 
-/** A name that Prometheus would refuse is changed, and one that is taken gets `exported_` in front, as in a scrape. */
+/** Turns tags into valid Prometheus labels. A name that is taken gets the prefix `exported_`, as in a scrape. */
 function labelsOf(tags: Pairs, hasInstance: boolean): Label[] {
   const taken = new Set(hasInstance ? ["__name__", "instance"] : ["__name__"]);
   return tags.map(([tag, value]) => {

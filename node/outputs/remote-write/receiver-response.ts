@@ -13,10 +13,7 @@ export interface ReceiverResponse {
 }
 
 export type PushOutcome =
-  /**
-   * The receiver reported success. `missing` counts the points that it did not confirm, because it dropped or
-   * miscounted them.
-   */
+  /** The receiver reported success. `missing` counts the points that it dropped or failed to count. */
   | { readonly kind: "accepted"; readonly missing: number; readonly missingHistograms: number }
   /** These bytes will never be accepted. `rejected` is the number of points that were not written. */
   | { readonly kind: "rejected"; readonly rejected: number }
@@ -62,7 +59,7 @@ export function classifyResponse(
   return { kind: "rejected", rejected: samples + histograms - taken };
 }
 
-/** Only a receiver that understood a request as 2.0 says how much of it was written. */
+/** Returns true if the response counts the written points, which shows that the receiver supports version 2.0. */
 export function hasWrittenHeaders(response: ReceiverResponse): boolean {
   return [SAMPLES, HISTOGRAMS, EXEMPLARS].some((name) => response.header(name) !== null);
 }

@@ -1,11 +1,11 @@
 // Defines the address, credentials and TLS settings of a remote write receiver.
 
-/** A cloud's identity authorizes each push in place of a fixed credential. */
+/** A cloud identity (AWS or Azure) that authorizes each push, instead of a fixed credential. */
 export interface CloudIdentity {
   headers(body: Uint8Array): Promise<Record<string, string>>;
   /** Discards the credentials, so that the next push fetches new ones. */
   forget(): void;
-  /** This says what to do when the receiver refuses the identity. */
+  /** Advice for the user when the receiver refuses the identity. */
   readonly remedy: string;
 }
 
@@ -44,7 +44,7 @@ export const OWN_HEADERS: readonly string[] = [
   "x-prometheus-remote-write-version",
 ];
 
-/** k6 signs pushes with these three variables. They take the place of Amazon's own. */
+/** k6 signs pushes with these three variables. They take precedence over the AWS_* variables. */
 export const K6_SIGV4_VARIABLES = ["REGION", "ACCESS_KEY", "SECRET_KEY"].map(
   (name) => `K6_PROMETHEUS_RW_SIGV4_${name}`,
 );

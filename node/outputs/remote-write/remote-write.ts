@@ -30,16 +30,16 @@ export interface RemoteWriteOptions {
   onEvent(event: SenderEvent): void;
   /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
   onError(error: unknown): void;
-  /** Takes the pushes that are still queued when the agent leaves, and resolves to those that nobody has adopted. */
+  /** Offers the pushes that are still queued at shutdown to other agents. Resolves to the pushes that no agent took. */
   readonly handOver?: ((pushes: readonly Push[]) => Promise<readonly Push[]>) | undefined;
 }
 
 /** An agent that is leaving waits at most this long for the receiver. */
 const DRAIN_MS = 3000;
-/** Responses with 429 may hold up this many pushes before the agent sends less, but for no longer than a minute. */
+/** The agent sends less once 429 responses have delayed `MAX_HELD_PUSHES` pushes, or lasted `MAX_HELD_MS`. */
 const MAX_HELD_PUSHES = 4;
 const MAX_HELD_MS = 60_000;
-/** A throttled agent multiplies its interval by this factor, and sends the detailed series with one push in so many. */
+/** When throttled, the interval grows by `THROTTLED_FACTOR`, and one push in `PUSHES_PER_DETAIL` has all series. */
 const THROTTLED_FACTOR = 2;
 const PUSHES_PER_DETAIL = 6;
 
@@ -54,7 +54,7 @@ export class RemoteWrite {
   #timer: NodeJS.Timeout | null = null;
   #pushes = 0;
   #isLeaving = false;
-  /** These are the readings of the last push, including those that it left out. */
+  /** The readings collected for the last push, including any that throttling left out of the push. */
   #last: { readonly readings: readonly Reading[]; readonly isComplete: boolean } = { readings: [], isComplete: true };
 
   constructor(options: RemoteWriteOptions) {
@@ -109,7 +109,7 @@ export class RemoteWrite {
     this.#push();
     const histograms = this.#histograms;
     const enqueueLast = (): void => {
-      // In a short run the last push is also the first, so the receiver may only now have refused native histograms.
+      // Push again if the receiver has just refused native histograms. In a short run, that was the first push.
       if (this.#histograms !== histograms) this.#push();
       this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
     };
@@ -143,7 +143,7 @@ export class RemoteWrite {
     });
   }
 
-  /** Makes sure that the final counts of a run that `readings` no longer have are sent, whatever is skipped. */
+  /** If a run has ended since the last push, makes sure that its final counts are sent despite throttling. */
   #keepEndedRuns(readings: readonly Reading[]): void {
     const runsOf = (some: readonly Reading[]) =>
       new Set(some.filter(({ meter }) => meter === RUN_METERS.runInfo).map(({ labels }) => labels[0]));

@@ -12,7 +12,7 @@ export interface Push {
   readonly bodies: Readonly<Partial<Record<Protocol, Uint8Array>>>;
   readonly samples: number;
   readonly histograms: number;
-  /** True if a later push has all of this one's counts, so that skipping it loses only resolution. */
+  /** True if a later push will contain the same cumulative counts, so that skipping this push loses only resolution. */
   isSkippable?: boolean;
 }
 
@@ -55,8 +55,8 @@ export class SendQueue {
   }
 
   /**
-   * Appends a push and returns the pushes that it evicted, oldest first. The newest push is kept however large it is.
-   * So is a head that is in flight, because only its response can tell whether it was lost.
+   * Appends a push and returns the pushes that were evicted, oldest first. The newest push is never evicted, however
+   * large. Neither is a push in flight, because only its response can tell whether it was lost.
    */
   add(push: Push, isHeadInFlight = false): Push[] {
     this.#pushes.push(push);

@@ -46,20 +46,15 @@ export interface SenderOptions {
   readonly backoff?: BackoffLimits;
   /** The maximum pause between two pushes while a backlog is being sent. */
   readonly drainPauseMs?: number;
-  /** When responses with 429 have held up the queue for this long, it skips to its newest push. By default it never does. */
+  /** After 429 responses have blocked the queue this long, the sender skips to the newest push. Default: never. */
   readonly throttledAfterMs?: number;
   readonly now?: () => number;
   readonly random?: () => number;
 }
 
-/**
- * An aborted request has this long to end, so that a client that ignores the signal cannot block the agent's shutdown.
- */
+/** The wait for an aborted request to end, so that an HTTP client that ignores the signal cannot block shutdown. */
 const ABORTED_MS = 500;
-/**
- * After an outage each agent pauses for up to this long between pushes, so that the backlog does not flood the
- * receiver.
- */
+/** The maximum pause between pushes after an outage, so that the agents' backlogs do not flood the receiver. */
 const DRAIN_PAUSE_MS = 200;
 /** A warning of the same kind is reported at most once in this interval. */
 const WARNING_INTERVAL_MS = 60_000;
@@ -96,7 +91,7 @@ export class RemoteWriteSender {
   #reportedProtocol: Protocol | null = null;
   #attempt = 0;
   #failingSinceMs: number | null = null;
-  /** Resolves when the queue has been worked off. */
+  /** Resolves when the send loop has emptied the queue. */
   #running = Promise.resolve();
   #isRunning = false;
   #isInFlight = false;
@@ -130,7 +125,7 @@ export class RemoteWriteSender {
     return this.#throttling.isOn;
   }
 
-  /** Makes sure that the newest push is not skipped, because no later one will have its counts. */
+  /** Protects the newest push from being skipped. Call this if no later push will contain its counts. */
   keepNewest(): void {
     this.#queue.keepNewest();
   }
@@ -153,9 +148,9 @@ export class RemoteWriteSender {
   }
 
   /**
-   * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued then go to `handOver`,
-   * and those that it returns count as expired.
-   * `enqueueLast` is called once the queue is empty, so that the last pushes can depend on the responses so far.
+   * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued go to `handOver`, and the
+   * pushes that `handOver` returns count as expired. `enqueueLast` is called once the queue is empty, so that the last
+   * pushes can depend on the responses so far.
    */
   async drain(
     withinMs: number,
@@ -181,7 +176,7 @@ export class RemoteWriteSender {
     this.#expired(await handOver(this.#queue.expire(Number.POSITIVE_INFINITY)));
   }
 
-  /** Reports the dropped points whose warnings were held back, since no later warning will carry them. */
+  /** At shutdown, reports the dropped points whose warnings were suppressed by the rate limit. */
   reportSuppressed(): void {
     const samples = [...this.#lastWarnings.values()].reduce((sum, { suppressed }) => sum + suppressed, 0);
     this.#lastWarnings.clear();
@@ -241,7 +236,7 @@ export class RemoteWriteSender {
         this.#settle("1.0", true);
         return 0;
       }
-      // Some receivers of 1.0 fail to decode 2.0 and respond with 400. The version stays open until one is accepted.
+      // Some 1.0 receivers respond to 2.0 with 400. Try 1.0, but do not fix the version until a push is accepted.
       if (outcome.kind === "rejected" && !hasWrittenHeaders(response)) {
         this.#candidate = "1.0";
         return 0;
@@ -250,7 +245,7 @@ export class RemoteWriteSender {
     this.#recovered();
     this.#queue.shift();
     this.#recordOutcome(push, outcome, protocol, response);
-    // Pausing while the agent leaves would cost the newest pushes, which hold the final counts.
+    // Do not pause during shutdown, or the newest pushes, which hold the final counts, could be lost.
     return this.#isDraining ? 0 : this.#random() * (this.#options.drainPauseMs ?? DRAIN_PAUSE_MS);
   }
 
@@ -309,7 +304,7 @@ export class RemoteWriteSender {
   }
 
   #failed(reason: string, retryAfterMs: number | null, isOverQuota = false): number {
-    // Under a quota, failures and successes alternate, and the log has already said why.
+    // Do not report a 429 while throttled: failures and successes alternate, and the log already says why.
     if (this.#failingSinceMs === null && !(isOverQuota && this.isThrottled)) {
       this.#failingSinceMs = this.#now();
       this.#options.onEvent({ kind: "failing", reason, keepsMs: (this.#options.queue ?? QUEUE).maxAgeMs });

@@ -56,7 +56,7 @@ interface Known {
   atMs: number;
 }
 
-/** Gives a native histogram all its exemplars, and each bucket of a classic one those that it is the lowest to count. */
+/** Attaches exemplars: all of them to a native histogram, and each to its own bucket of a classic histogram. */
 function withExemplars(entries: readonly Entry[], exemplars: NonNullable<Reading["exemplars"]>): Entry[] {
   let lowerMs = Number.NEGATIVE_INFINITY;
   return entries.map((entry) => {

@@ -3,8 +3,7 @@
 import snappy from "snappyjs";
 
 export function compress(bytes: Uint8Array): Uint8Array {
-  // The input is passed as a plain Uint8Array, because for a Buffer the result would be allocated from Node's shared
-  // pool.
+  // Pass a plain Uint8Array, because for a Buffer snappy would allocate the result from Node's shared pool.
   return snappy.compress(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
 }
 

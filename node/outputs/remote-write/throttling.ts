@@ -1,19 +1,19 @@
 // Decides whether a receiver is over its quota, from its responses with status 429. It does no I/O.
 
 /**
- * An agent sends everything again when it has had no 429 for this long. Each attempt that fails delays the graphs for a
- * few pushes, so a shorter time would delay them more often.
+ * Throttling ends after this long without a 429. If the receiver is still over its quota, ending it delays the graphs
+ * for a few pushes, so a shorter time would delay them more often.
  */
 export const CALM_MS = 300_000;
 
 export class Throttling {
   readonly #afterMs: number;
-  /** The first 429 since the queue was last empty came at this time. */
+  /** The time of the first 429 since the queue was last empty. */
   #firstMs: number | null = null;
   #lastMs = 0;
   #isOn = false;
 
-  /** A receiver is over its quota when it still responds with 429 after `afterMs`, and the queue has not caught up. */
+  /** Throttling begins when 429 responses have continued for `afterMs` without the queue becoming empty. */
   constructor(afterMs: number) {
     this.#afterMs = afterMs;
   }
@@ -22,12 +22,12 @@ export class Throttling {
     return this.#isOn;
   }
 
-  /** True if the receiver is over its quota, and the queue has not caught up with its last refusal. */
+  /** True while throttled, if the queue has not been empty since the last 429. */
   get isBehind(): boolean {
     return this.#isOn && this.#firstMs !== null;
   }
 
-  /** Records a 429. Returns true if throttling begins with it. */
+  /** Records a 429. Returns true if this response starts throttling. */
   refused(nowMs: number): boolean {
     this.#firstMs ??= nowMs;
     this.#lastMs = nowMs;
@@ -36,7 +36,7 @@ export class Throttling {
     return true;
   }
 
-  /** Records that the queue is empty. Returns true if throttling ends with that. */
+  /** Records that the queue is empty. Returns true if throttling ends now. */
   caughtUp(nowMs: number): boolean {
     this.#firstMs = null;
     if (!this.#isOn || nowMs - this.#lastMs < CALM_MS) return false;

@@ -19,7 +19,7 @@ export type RemoteWriteValues = { -readonly [Name in keyof PushValues]?: PushVal
 const PREFIX = "K6_PROMETHEUS_RW_";
 export const REMOTE_WRITE = "experimental-prometheus-rw";
 const OUTPUTS = ["json", "csv", "influxdb", REMOTE_WRITE, "opentelemetry"] as const;
-/** k6 pushes here by default. */
+/** k6's default URL for remote write. */
 const DEFAULT_URL = "http://localhost:9090/api/v1/write";
 
 const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> = {
@@ -34,9 +34,9 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   TREND_AS_NATIVE_HISTOGRAM: (text) => ({ "remote-write-histograms": truthOf(text) ? "native" : "classic" }),
   HTTP_HEADERS: (text) => ({ "remote-write-header": text.split(",").map((pair) => pair.replace(":", "=")) }),
   TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
-  // Our own series are always marked as stale when they end, and the output of k6's series reads this itself.
+  // No option is needed: loadswarm's series always get stale markers, and prometheus.ts reads this for k6's series.
   STALE_MARKERS: () => ({}),
-  // The output and the signer read these themselves.
+  // No option is needed: prometheus.ts reads LABELS itself, and the SigV4 signer reads SIGV4_TOKEN.
   LABELS: () => ({}),
   SIGV4_TOKEN: () => ({}),
 };
@@ -47,7 +47,7 @@ export interface NamedOutput {
   readonly argument: string;
 }
 
-/** Returns the outputs of `--out`, or else of K6_OUT. @throws LoadswarmError USAGE for an unknown one */
+/** Returns the outputs of `--out`, or else of K6_OUT. @throws LoadswarmError USAGE for an unknown output */
 export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[] {
   const given = out.length > 0 ? out : (env["K6_OUT"] ?? "").split(",").filter((name) => name !== "");
   return [...new Set(given)].map((text) => {
@@ -59,7 +59,7 @@ export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[]
 }
 
 /**
- * Returns the values that make local agents push, to put over those of the command. It is empty unless an output asks for that.
+ * Returns the option overrides that make local agents use remote write, or `{}` if `--out` does not ask for it.
  * @throws LoadswarmError USAGE for an unknown output, CONFIG_INVALID for a bad variable
  */
 export function remoteWriteOf(out: readonly string[], io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
@@ -93,7 +93,7 @@ function intervalMsOf(text: string): number {
   throw invalidConfig(`${PREFIX}PUSH_INTERVAL ${read.message}`, "For example: 5s");
 }
 
-/** Agents take credentials only from files. This one is readable by its owner alone, and ends with the process. */
+/** Writes a secret to an owner-only file that is deleted at exit, because agents read credentials only from files. */
 function privateFile(secret: string): string {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));

@@ -19,7 +19,7 @@ const TIME_FORMATS: Readonly<Record<string, TimeFormat>> = {
   rfc3339_nano: (atMs) => rfc3339(atMs, true),
 };
 
-/** k6 once wrote these keys with underscores. */
+/** The keys of `--out csv=KEY=VALUE`, in lower case and without the underscore that older k6 versions used. */
 const KEYS = { filename: "FILENAME", saveinterval: "SAVE_INTERVAL", timeformat: "TIME_FORMAT" } as const;
 
 export function planOutput(argument: string, context: OutputContext): PlannedOutput {
@@ -36,7 +36,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
     settings[name] = value!;
   }
   const { FILENAME: file = "file.csv", TIME_FORMAT: format = "unix", SAVE_INTERVAL: interval = "1s" } = settings;
-  // Rows are written as they arrive, which is sooner than any usual interval asks for.
+  // The save interval is only validated. Rows are written as they arrive, which is sooner than usual intervals.
   intervalMsOf(interval, "the save interval of --out csv");
   if (!Object.hasOwn(TIME_FORMATS, format))
     throw invalidConfig(
@@ -77,7 +77,7 @@ function joined(pairs: Pairs): string {
   return pairs.map(([name, value]) => `${name}=${value}`).join("&");
 }
 
-/** Quotes a cell when Go's writer does. */
+/** Quotes a cell in the same cases as Go's CSV writer, which k6 uses. */
 function cellOf(text: string): string {
   return /[",\r\n]|^\s|^\\\.$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

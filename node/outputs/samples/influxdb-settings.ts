@@ -8,7 +8,7 @@ import { booleanOf, intervalMsOf, variablesOf } from "./variables.ts";
 export type FieldKind = "string" | "bool" | "float" | "int";
 
 export interface InfluxSettings {
-  /** The address has no credentials, no query and no slash at its end. */
+  /** The server's URL, without credentials, query or trailing slash. */
   readonly address: string;
   readonly proxy: string | null;
   readonly authorization: string | null;
@@ -74,7 +74,7 @@ export function influxSettingsOf(argument: string, context: OutputContext): Infl
   };
 }
 
-/** The last part of the path is the database, and a text without a host is only that. */
+/** Parses the argument of --out influxdb. The last path segment, or a text without a host, is the database name. */
 function fromUrl(text: string): Given {
   const url = URL.parse(text, "none://");
   const plain = text.includes("://") ? null : /^\/?([^:?]*)(\?.*)?$/s.exec(text);

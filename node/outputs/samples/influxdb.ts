@@ -34,7 +34,7 @@ class InfluxOutput implements SampleOutput {
   #points = 0;
   #lost = 0;
   #lastReason = "";
-  /** While writes fail, nothing waits for them, or a server that hangs would hold up the other outputs and the summary. */
+  /** While true, `flush` does not wait for writes, so a hung server cannot delay the other outputs and the summary. */
   #isFailing = false;
 
   constructor(settings: InfluxSettings, context: OutputContext) {
@@ -44,7 +44,7 @@ class InfluxOutput implements SampleOutput {
     this.#timer = setInterval(() => this.#send(), settings.intervalMs).unref();
   }
 
-  /** Points of one series with the same time replace each other, so a counter stands in for the nanoseconds. */
+  /** InfluxDB overwrites a point with the same series and time, so a counter fills the nanosecond digits. */
   add(series: SampleSeries, atMs: number, value: number): void {
     const { precision } = this.#settings;
     const microseconds = microsecondsOf(atMs);
@@ -90,7 +90,7 @@ class InfluxOutput implements SampleOutput {
   }
 }
 
-/** Returns a line up to its value. */
+/** Returns the part of a line-protocol line that comes before the sample's value. */
 export function lineStartOf({ metric, tags }: SampleSeries, fields: InfluxSettings["fields"]): string {
   const keys = tags.filter(([name, value]) => !fields.has(name) && name !== "" && value !== "");
   const own = tags.filter(([name]) => fields.has(name) && name !== "value");
@@ -99,7 +99,7 @@ export function lineStartOf({ metric, tags }: SampleSeries, fields: InfluxSettin
   return `${metric}${tagText} ${fieldText}value=`;
 }
 
-/** The protocol cannot express a line break in a tag, nor a backslash before a separator or at the end. */
+/** The line protocol cannot escape a line break or a backslash before a separator or the end, so both are replaced. */
 function escaped(text: string): string {
   return text
     .replace(/\\+(?=[,= \n]|$)/g, (run) => "/".repeat(run.length))
@@ -107,7 +107,7 @@ function escaped(text: string): string {
     .replaceAll("\n", "\\n");
 }
 
-/** As in k6, a value that is not of its kind is written as a string. */
+/** As in k6, a value that does not parse as `kind` is written as a string. */
 function fieldOf(value: string, kind: FieldKind): string {
   if (kind === "int" && /^[+-]?\d{1,18}$/.test(value)) return `${BigInt(value)}i`;
   if (kind === "float" && value.trim() !== "" && Number.isFinite(Number(value))) return String(Number(value));
@@ -132,7 +132,7 @@ function httpTransport(settings: InfluxSettings): Transport {
     if (response.statusCode >= 300) throw new Error(`status ${response.statusCode} ${text.slice(0, 200).trim()}`);
   };
   const name = /^[a-z_]\w*$/i.test(db) ? db : JSON.stringify(db);
-  // A user who may write need not be allowed to create a database, so only the writes report failures.
+  // Ignore a failure here, because the user may be allowed to write but not to create a database.
   const created = post("query", { q: `CREATE DATABASE ${name}` }, "").catch(() => {});
   const precision = settings.precision === "us" ? "u" : settings.precision;
   return {

@@ -18,7 +18,7 @@ const NAMES = `SERVICE_NAME SERVICE_VERSION METRIC_PREFIX FLUSH_INTERVAL EXPORT_
   GRPC_EXPORTER_INSECURE GRPC_EXPORTER_ENDPOINT`.split(/\s+/);
 type Given = Readonly<Partial<Record<string, string>>>;
 
-/** These variables of k6 replace those of the OpenTelemetry specification. */
+/** Maps a K6_OTEL_ variable to the standard OTEL_EXPORTER_OTLP_ variable that it overrides. */
 const STANDARD = {
   HEADERS: "HEADERS",
   TLS_CERTIFICATE: "CERTIFICATE",
@@ -30,7 +30,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
   const { io, warn } = context;
   if (argument !== "") warn("--out opentelemetry takes no argument, as in k6; set the K6_OTEL_ variables");
   const given: Given = variablesOf("K6_OTEL_", NAMES, context);
-  // Samples are added up as they arrive, so the flush interval is only checked.
+  // The flush interval is only validated, because samples are added up as they arrive.
   intervalMsOf(given["FLUSH_INTERVAL"] ?? "1s", "K6_OTEL_FLUSH_INTERVAL");
   const intervalMs = intervalMsOf(given["EXPORT_INTERVAL"] ?? "10s", "K6_OTEL_EXPORT_INTERVAL");
   const attributes = (io.env["OTEL_RESOURCE_ATTRIBUTES"] ?? "").split(",").flatMap((entry) => {
@@ -77,7 +77,7 @@ function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
   return new (kind === "GRPC" ? GrpcCollector : Collector)(url.href, `loadswarm/${ownVersion()}`, variables, verifies);
 }
 
-/** Totals are cumulative, so the next export makes up for one that failed or was skipped. */
+/** Exports periodically. Totals are cumulative, so a later export makes up for a failed or skipped export. */
 function exporting(
   collector: Collector | GrpcCollector,
   encode: (totals: Totals) => Uint8Array[],
@@ -105,7 +105,7 @@ function exporting(
     add: (series, atMs, value) => totals.add(series, atMs, value),
     flush() {},
     async close() {
-      // The timer keeps the process alive while the collector pauses between its attempts.
+      // Clear the timer only after the last export, so that it keeps the process alive between retries.
       await pending;
       await (pending = send(true));
       clearInterval(timer);

@@ -11,7 +11,7 @@ import { remoteWriteVariables } from "./choice.ts";
 import { type OutputContext, type PlannedOutput, cached } from "./output.ts";
 import { booleanOf } from "./variables.ts";
 
-/** One URL with one status takes nine series. With more, a push would stall the command for seconds. */
+/** Limits the series, or a push would stall the command for seconds. Each pair of URL and status takes nine. */
 export const MAX_SERIES = 20_000;
 
 export function planOutput(argument: string, { io, warn }: OutputContext): PlannedOutput {
@@ -29,7 +29,7 @@ export function planOutput(argument: string, { io, warn }: OutputContext): Plann
   const open: PlannedOutput["open"] = () => {
     const series = new K6Series({
       receiver: { ...config.receiver, userAgent: `loadswarm/${ownVersion()}` },
-      // Every receiver of k6's pushes knows this version.
+      // Use version 1.0, because every receiver that works with k6 supports it.
       protocol: "1.0",
       maxAgeMs: config.maxAgeMs,
       trendStats: hasHistograms ? [] : config.trendStats,

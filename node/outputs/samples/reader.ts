@@ -7,11 +7,11 @@ import type { SampleSink } from "../../metrics/samples/sample.ts";
 import type { VuGauges } from "../../metrics/samples/vu-gauges.ts";
 import type { SampleOutput } from "./output.ts";
 
-/** Each agent is asked at this interval, and at once if it has more. A large swarm is asked less often. */
+/** The interval for polling each agent. It grows in a large swarm, and an agent with more data is polled at once. */
 const POLL_MS = 250;
 const POLL_MS_PER_AGENT = 10;
 const TICK_MS = 1000;
-/** After the run, or when it has left the swarm, an agent is given up after this many failures in a row. */
+/** Once the run has ended or an agent has left, polling that agent stops after this many failures in a row. */
 const MAX_FAILURES = 3;
 
 export class SampleReader {
@@ -44,7 +44,7 @@ export class SampleReader {
     this.#listing = this.#list();
   }
 
-  /** Reads what is left if the run has ended, and reports what is missing. */
+  /** Reads the remaining samples if the run has ended, and warns about any missing samples. */
   async end(hasRunEnded: boolean): Promise<void> {
     clearInterval(this.#timer);
     this.#isAbandoned = !hasRunEnded;
@@ -79,7 +79,7 @@ export class SampleReader {
     const { signal } = this.#ending;
     let [after, received, total, failures] = [0, 0, 0, 0];
     while (!this.#isAbandoned) {
-      // Only a page that was asked for after the end shows that nothing is left.
+      // An empty page means that no samples are left only if the request started after the run ended.
       const isFinal = signal.aborted;
       try {
         const page = await this.#source.read(id, after, isFinal);
@@ -102,7 +102,7 @@ export class SampleReader {
     this.#dropped += total - received;
   }
 
-  /** Resolves to false if a batch was malformed. It is not asked for again, because its neighbours would be repeated. */
+  /** Resolves to false if a batch is malformed. There is no retry, which would duplicate the page's other batches. */
   async #take(batches: readonly string[]): Promise<boolean> {
     let isWhole = true;
     for (const batch of batches) {
@@ -113,7 +113,7 @@ export class SampleReader {
       } catch {
         isWhole = false;
       }
-      // An agent in this process needs the event loop for its heartbeats.
+      // Yield to the event loop, so that an agent in this process can send its heartbeats.
       await Promise.all([nextTurn(), ...this.#outputs.map((output) => output.flush())]);
     }
     return isWhole;

@@ -1,4 +1,4 @@
-// Writes the lines of an output to a file, a gzip file or a standard stream, and keeps the first failure for the end.
+// Writes an output's lines to a file, a gzip file or a standard stream. A write error is thrown by `close`.
 
 import { createWriteStream, openSync } from "node:fs";
 import type { Writable } from "node:stream";
@@ -9,7 +9,7 @@ import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { OutputContext } from "./output.ts";
 
-/** Lines are collected in a buffer of this size, which spares the joining of strings and most system calls. */
+/** Lines are collected in a buffer of this size, which avoids string concatenation and most system calls. */
 const CHUNK_BYTES = 2 * 1024 * 1024;
 /** A character of a string takes at most this many bytes of UTF-8. */
 const MAX_CHARACTER_BYTES = 3;
@@ -27,7 +27,7 @@ export class SampleFile {
   #time = Buffer.alloc(0);
   #written: Promise<void> = Promise.resolve();
   #failure: LoadswarmError | null = null;
-  /** Ends the wait for a write, because a gzip stream whose file has failed never finishes it. */
+  /** Resolves the pending write on an error, because a gzip stream never calls back once its file has failed. */
   #onFailure = (): void => {};
 
   /** @throws LoadswarmError USAGE if the file cannot be created */
@@ -66,7 +66,7 @@ export class SampleFile {
     this.#time.write(text, "latin1");
   }
 
-  /** Writes a line from bytes that were encoded once for its series, the time, and the ASCII text of its value. */
+  /** Writes one line: `before`, the time, `value` in ASCII, and `after`. Callers encode both ends once per series. */
   writeSample(before: Uint8Array, value: string, after: Uint8Array): void {
     const time = this.#time;
     this.#reserve(before.length + time.length + value.length + after.length);
@@ -126,7 +126,7 @@ export class SampleFile {
   }
 }
 
-/** Resolves when a stream takes more, or never will. */
+/** Resolves when a stream can take more data, or has closed or failed. */
 function drained(stream: NodeJS.WritableStream): Promise<void> {
   if (!stream.writable) return Promise.resolve();
   return new Promise((resolve) => {

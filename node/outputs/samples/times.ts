@@ -1,4 +1,4 @@
-// Spells the time of a sample as k6 does. A double resolves a quarter of a microsecond today, so times end there.
+// Formats a sample's time as k6 does. Times stop at microseconds, as a double resolves only about 0.25 µs today.
 
 export function microsecondsOf(atMs: number): number {
   return Math.floor(atMs * 1000);

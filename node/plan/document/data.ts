@@ -59,7 +59,7 @@ const INLINE = struct("A table whose rows are written in the plan.", {
   order: ORDER,
 });
 
-/** A table that has none of the keys which tell its kind is told all kinds, and not only the keys of one. */
+/** Used if no key shows which kind of table is meant. The error then lists all kinds, not the keys of just one. */
 const UNKNOWN = leaf(
   (input) => {
     const file = Object.values(input as object).find((value) => /\.(csv|tsv|jsonl?|ndjson)$/i.test(String(value)));

@@ -17,7 +17,7 @@ const require = createRequire(import.meta.url);
 const DESCRIPTION = "An HTTP request, a gRPC call, a message, a pause, or a step that controls others.";
 let control: Readonly<Record<string, Schema>> | undefined;
 
-/** Only a plan that has a control step loads their schemas. */
+/** Loads the schemas of control steps (`loop`, `if` and so on) lazily, when a plan first uses such a step. */
 function controlSchemas(): Readonly<Record<string, Schema>> {
   const { controlSteps } = require("./control.ts") as typeof import("./control.ts");
   return (control ??= controlSteps(recursive(DESCRIPTION, () => STEP)));
@@ -28,7 +28,7 @@ function schemaOf(step: Record<string, unknown>): Schema {
   if (key !== null) return controlSchemas()[key]!;
   const definition = definitionOf(step);
   if (definition !== null) return definition.schema;
-  // A misspelt `loop` should be compared with the keys of a loop, and not with those of a request.
+  // If a key looks like a misspelt control key such as `loop`, validate the step as that kind, not as a request.
   const meant = Object.keys(step).map((each) => nearest(each, [...CONTROL_KEYS, ...PROTOCOLS.http.keys]));
   const near = CONTROL_KEYS.find((each) => each !== "set" && meant.includes(each));
   return controlSchemas()[near ?? (Object.hasOwn(step, "else") ? "if" : "")] ?? PROTOCOLS.http.schema;

@@ -252,7 +252,7 @@ const OPTIONS = [
 function scenario(common: Entries): Schema {
   const executors = { ...arrivalExecutors(common), ...vuExecutors(common) };
   const names = Object.keys(executors);
-  // If the executor is missing or unknown, the options of every executor are accepted, so that only it is reported.
+  // If `executor` is missing or unknown, accept the options of every executor, so that this is the only error.
   const any = struct("A scenario.", {
     executor: leaf(
       (input) => readExecutor(input, names),

@@ -197,7 +197,7 @@ export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
 const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, trace, thresholds } = KEYS;
 
-/** A command makes such a plan from a script. It has no target, because the script computes its URLs. */
+/** The schema of a plan generated from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   name,
   start,

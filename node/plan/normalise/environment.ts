@@ -1,5 +1,5 @@
-// Fills in `{{ env.NAME }}` where a plan has a setting such as a target or a rate. In templates the reference stays, and
-// its value is kept under the document's `env`, so that the value is escaped like any other and never read as a template.
+// Replaces `{{ env.NAME }}` in settings such as a target or a rate. In templates the reference is kept, and its value
+// is stored under the document's `env`, so that the value is escaped like any variable and never parsed as a template.
 
 import type { Format } from "../format.ts";
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
@@ -40,7 +40,7 @@ const OF_PLAN = [
   "thresholds",
 ];
 const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
-/** The other keys of a scenario are settings. */
+/** The keys of a scenario that are not plain settings, so `fillSettings` does not substitute them directly. */
 const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */
@@ -65,7 +65,7 @@ function* settingsOf(document: Values, { own }: Format): Generator<readonly [unk
   }
 }
 
-/** Changes the document in place, and returns the problems. */
+/** Replaces `{{ env.NAME }}` in the document's settings in place, and returns the problems. */
 export function fillSettings(document: Values, environment: Environment, format: Format): Problem[] {
   const problems: Problem[] = [];
   const filled = (value: unknown, path: Path): unknown => {
@@ -75,7 +75,7 @@ export function fillSettings(document: Values, environment: Environment, format:
     if (typeof value !== "string") return value;
     const text = value.replace(REFERENCE, (reference, name: string) => {
       const found = environment(name);
-      // `tls` and `proxy` may name secrets, so a brace could turn the value into such a reference.
+      // Reject braces, or the value could inject a `{{ secret.NAME }}` reference into `tls` or `proxy`.
       if (found !== undefined && !/[{}]/.test(found)) return found;
       const message =
         found === undefined ? missingVariable(name) : `uses env.${name}, whose value must not contain { or } here`;
@@ -90,7 +90,7 @@ export function fillSettings(document: Values, environment: Environment, format:
   return problems;
 }
 
-/** A number or a flag gets the type that it would have if it were written in the plan. */
+/** Converts a substituted text to the number or boolean that it would be if it were written in the plan. */
 function typed(text: string): number | boolean {
   return text === "true" || text === "false" ? text === "true" : Number(text);
 }

@@ -117,7 +117,7 @@ function poissonOf({ stages = [] }: ScenarioOptions, spec: RateCurveSpec): Pick<
     due += within;
     rate = targetPerSecond;
   }
-  // A run that is scaled up has more arrivals than its stages.
+  // Extend the last Poisson range without limit, because scaling a run up adds arrivals beyond the planned total.
   if (stages.at(-1)?.arrivals === "poisson") poisson.push([due, Number.MAX_SAFE_INTEGER]);
   return poisson.length === 0 ? {} : { poisson };
 }
@@ -158,7 +158,7 @@ function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
   return read.ok ? good(read.value) : read;
 }
 
-/** A ramp that never ends would never get anywhere. */
+/** A last stage that lasts forever must hold its level, because an endless ramp would never progress. */
 function checkHeld(
   levels: readonly number[],
   stages: readonly { readonly durationMs: number }[],

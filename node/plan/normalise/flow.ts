@@ -31,7 +31,7 @@ function request(written: Written, path: Path, context: FlowContext): Step | nul
   const definition = context.isValid(path) ? definitionOf(written) : null;
   const step = definition === null ? null : requestOf(written, definition, path, context);
   for (const [name, at] of definedBy(written)) variables.define(name, [...path, ...at]);
-  // The key of a control step may be misspelt. Its variables must not give rise to further errors.
+  // Define the variables of an invalid step, such as a misspelt `loop`, so that their uses cause no more errors.
   if (step === null) for (const name of definedIn([written])) variables.define(name, path);
   const that = isMap(written["expect"]) ? written["expect"]["that"] : undefined;
   if (!Array.isArray(that)) variables.checkExpression(that, [...path, "expect", "that"]);
@@ -39,7 +39,7 @@ function request(written: Written, path: Path, context: FlowContext): Step | nul
   return step;
 }
 
-/** The result of a reader counts only if the step is valid. */
+/** Converts one kind of control step. The result is discarded if the step is invalid. */
 type Reader = (written: Written, path: Path, context: FlowContext) => Step | null;
 
 const CONTROL: Readonly<Record<NonNullable<ReturnType<typeof controlKeyOf>>, Reader>> = {

@@ -33,9 +33,9 @@ interface Shared {
   readonly plan: PlanContext;
   readonly defaults: StepDefaults;
   readonly http: HttpSettings | undefined;
-  /** These are the variables of setup. */
+  /** The variables that setup defines. */
   readonly inherited: readonly string[];
-  /** Every request renders these templates of the client certificate. */
+  /** The templates of the client certificate, which are rendered for every request. */
   readonly identity: readonly PlacedTemplate[];
 }
 
@@ -44,7 +44,7 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
   const defaults = new StepDefaults(written, ["defaults"], null);
   const http = written["http"] as HttpSettings | undefined;
   const identity = identityTemplates(document["tls"]).map(({ key, text }): PlacedTemplate => [["tls", key], text]);
-  // The first request of a run already needs the certificate, so no step can define it.
+  // The first request already needs the client certificate, so its templates cannot use variables from steps.
   const atStart = new KnownVariables(plan, [], []);
   atStart.checkTemplates(identity, true);
   const ofPlan = { plan, defaults, http, identity: identity.filter(([, text]) => atStart.canRender(text)) };
@@ -58,7 +58,7 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
   );
   const phases = { ...setup.steps, ...phaseOf("teardown", document, shared).steps };
   if (["setup", "scenarios", "teardown"].every((key) => plan.isValid([key]))) defaults.check(plan.problems);
-  // A login in setup or teardown should hold for the steps after it, as it does in vuSetup.
+  // Setup and teardown keep cookies by default, as vuSetup does, so that a login applies to the steps after it.
   return {
     scenarios,
     phases: Object.keys(phases).length === 0 ? {} : { ...phases, phaseHttp: { cookies: true, ...http } },
@@ -112,7 +112,7 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
   };
   const vuSetup = normaliseFlow(written["vuSetup"], [...path, "vuSetup"], context);
   const readByVu = takeUniqueTables(data, context.variables);
-  // A broker's login may use what vuSetup defines. Every step renders it, so it counts as read by the flow.
+  // Check broker logins after vuSetup, whose variables they may use. Their variables count as read by the flow.
   const logins = Object.keys(SCENARIO_SETTINGS).flatMap((key) => templatesOfSettings(scenario[key], [...path, key]));
   context.variables.checkTemplates([...logins, ...shared.identity], true);
   const flow = normaliseFlow(written["flow"], [...path, "flow"], {

@@ -41,7 +41,7 @@ const ONLY_FOR_SOME_STEPS = [
 export interface Normalised {
   readonly plan: Plan;
   readonly names: StepNames;
-  /** Maps each key under `thresholds` to its selector, with the names in it as they are written. */
+  /** Maps each key under `thresholds` to its parsed selector, with step and check names as the user wrote them. */
   readonly selectors: ReadonlyMap<string, Selector>;
   readonly problems: Problem[];
   readonly warnings: Problem[];
@@ -65,7 +65,7 @@ export function normalise(
   const settings = readSettings(document, targets, problems, isValid);
   const protos = readProtos(document["protos"], problems, isValid);
   const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
-  // The schema reads a list as a map of its indexes, which would give a plan without any load.
+  // Reject a list here, because the schema accepts it as a map of indexes, which would give a plan without load.
   if (Array.isArray(document["scenarios"]) && document["scenarios"].length > 0)
     problems.push({ path: ["scenarios"], message: "must be a map from names to scenarios, but is a list" });
   const zones = isValid(["zones"]) ? readZones(document["zones"], problems) : undefined;
@@ -136,7 +136,7 @@ function truncating(scenario: Scenario): Scenario {
   return executor.kind === "ramping-vus" ? { ...scenario, executor: { ...executor, truncates: true } } : scenario;
 }
 
-/** The schema of a script has no steps, so it has not validated any that the document may have. */
+/** Drops any steps from the document of a script, because a script's schema has not validated them. */
 function withoutSteps(scenarios: Values): Values {
   const kept = Object.entries(scenarios).map(([name, each]) => [name, isMap(each) ? { http: each["http"] } : each]);
   return { scenarios: Object.fromEntries(kept) };

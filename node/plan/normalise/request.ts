@@ -20,9 +20,9 @@ export interface FlowContext extends StepContext {
   /** The tags of the scenario and of the group that the flow belongs to. */
   readonly tags: Tags;
   readonly group: string | null;
-  /** A scenario's tag is checked at the first step that has it, because later steps only know more variables. */
+  /** Scenario tags not yet checked. Each is checked at its first step, as later steps only have more variables. */
   readonly uncheckedTags: Map<string, PlacedTemplate>;
-  /** In setup, vuSetup and teardown, any failure counts unless the step itself says otherwise. */
+  /** True in setup, vuSetup and teardown, where `failOn` defaults to `any`. */
   readonly isStrict: boolean;
   /** Returns false if schema validation found an error at or below the path. */
   isValid(path: Path): boolean;
@@ -84,7 +84,7 @@ function tagsOf(step: Written, path: Path, context: FlowContext): { readonly tag
   return count === 0 ? {} : { tags };
 }
 
-/** Yields the step's own tags, and those of its scenario's unchecked tags that it inherits, which it removes. */
+/** Yields the step's own tags and the scenario tags that it inherits, removing the latter from `uncheckedTags`. */
 function* tagTemplates(step: Written, path: Path, { uncheckedTags, tags }: FlowContext): Generator<PlacedTemplate> {
   const own = readTags(step["tags"]);
   for (const [name, text] of Object.entries(own)) yield [[...path, "tags", name], text];

@@ -1,5 +1,5 @@
-// Writes a base path, or a target that replaces the plan's own, into the steps of a document. The result has plain
-// origins as its targets, so every agent sends the same requests without knowing of either.
+// Rewrites a document's steps to include the target's base path, or to use the target from --target. The result has
+// plain origins as targets, so agents need to know nothing about base paths or replaced targets.
 
 import { PROTOCOLS, readTarget } from "../protocols/protocols.ts";
 import { allRequestsOf } from "../requests.ts";
@@ -15,7 +15,7 @@ import type { StepNames } from "./step-names.ts";
 
 type Values = Record<string, unknown>;
 
-/** A valid document, with the plan and the step names that it gives as it is written. */
+/** A valid document before retargeting, with its plan, step names and threshold selectors. */
 interface Written {
   readonly values: Values;
   readonly plan: Plan;
@@ -41,7 +41,7 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const targets = [values["target"]].flat().map((target) => valid(readTarget(target)));
   const from = targets.find(({ origin }) => isHttpTarget(origin)) ?? targets[0]!;
   const thresholds = values["thresholds"] as Record<string, unknown[]> | undefined;
-  // A step spells out a masked name that a threshold selects. Leaving that out would change a released plan's hash.
+  // If a threshold selects a masked step name, write the name into the step, so that released plans keep their hash.
   const namesMasked = selectors.values().some(({ tags }) => names.isMasked(tags["name"] ?? ""));
   if (replacement === null && from.basePath === "" && !namesMasked) return null;
   const move = { from, to: replacement ?? from, isReplaced: replacement !== null };
@@ -78,7 +78,7 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
 /** Matches the origin at the start of an absolute URL. */
 const ORIGIN = /^[A-Za-z]+:\/\/[^/?{]+(?=[/?]|$)/;
 
-/** Returns the step as it is sent. It keeps its default name, except that the name never shows a replaced origin. */
+/** Returns the step with its new URL. The step keeps its default name, except that a replaced origin is updated. */
 function movedStep(written: Values, step: RequestStep, { from, to, isReplaced }: Move): Values {
   const nameWithout = (origin: string): unknown => written["name"] ?? step.name.replace(origin, () => to.origin);
   const { keys, destination } = PROTOCOLS[step.protocol];

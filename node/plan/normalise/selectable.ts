@@ -1,5 +1,5 @@
-// Compares the selector of a threshold with the tags that a plan's results can have. A threshold without data passes,
-// so a selector that can never match is an error.
+// Checks a threshold's selector against the tags that the plan's results can have. A threshold without data passes, so
+// a selector that can never match is reported as an error.
 
 import { PROTOCOLS, definitionsFor } from "../protocols/protocols.ts";
 import { type PlannedRequest, type Tags, allRequestsOf, builtInTags, scenarioTags } from "../requests.ts";
@@ -17,7 +17,7 @@ import { TagValues } from "./tag-values.ts";
 
 export interface KnownSteps {
   readonly scenarioNames: readonly string[];
-  /** The scenarios are null if any of them is invalid, because a selector may then mean a step that is missing. */
+  /** Null if any scenario is invalid, because a selector could then refer to a step that is missing from the list. */
   readonly scenarios: readonly Scenario[] | null;
   readonly phases: Pick<Plan, "setup" | "teardown">;
   readonly data: Readonly<Record<string, DataTable>>;
@@ -25,15 +25,15 @@ export interface KnownSteps {
   readonly zones?: Plan["zones"] | undefined;
 }
 
-/** These are the steps that the tags so far have selected, and how an error message refers to them. */
+/** The steps that match the tags checked so far. `where` describes those steps in error messages. */
 interface Selection {
   readonly requests: readonly PlannedRequest[];
   readonly where: string;
 }
 
-/** These tags describe a response, so their values do not stand in the plan. */
+/** These tags describe a response, so their values are not known from the plan. */
 const OUTCOME_TAGS = ["status", "expected_response"];
-/** k6 has these tags and loadswarm does not. Each maps to the tag that comes closest. */
+/** Maps each k6 tag that plans do not have to the closest tag that they do have. */
 const K6_TAGS = new Map([
   ["url", "name"],
   ["proto", "protocol"],
@@ -47,7 +47,7 @@ export class Selectable {
   readonly #known: KnownSteps;
   readonly #requests: readonly PlannedRequest[];
   readonly #values: TagValues;
-  /** Maps each tag that the plan can have to the values and templates that stand in the plan for it. */
+  /** Maps each tag that the plan can have to the values and templates that the plan gives it. */
   readonly #written = new Map([...BUILT_IN_TAGS.keys(), "group"].map((tag) => [tag, new Set<string>()]));
 
   constructor(known: KnownSteps) {
@@ -65,17 +65,17 @@ export class Selectable {
     }
   }
 
-  /** Returns true if the value stands in the plan for this tag. */
+  /** Returns true if the plan gives `tag` this value somewhere. */
   isKnown(tag: string, value: string): boolean {
     return this.#written.get(tag)?.has(tag === "name" ? this.#known.names.resolve(value) : value) === true;
   }
 
-  /** Returns true if a selector means the zone of the agents. A plan's own tag of that name takes precedence. */
+  /** Returns true if the selector's `zone` means the agents' zone, which it does unless the plan has a tag `zone`. */
   selectsAgents(tags: Tags): boolean {
     return Object.hasOwn(tags, "zone") && !this.#written.has("zone");
   }
 
-  /** Returns the selector's tags with the names of a step and a check as results list them, or why nothing matches. */
+  /** Returns the selector's tags with step and check names as they appear in results, or an error if nothing matches. */
   resolve({ metric, tags }: Selector): Read<Tags> {
     if (this.selectsAgents(tags)) return this.#selectZone(metric, tags);
     const { scenarioNames, scenarios, phases, names } = this.#known;
@@ -131,7 +131,7 @@ export class Selectable {
       const hint = hintFor(value, new Set(scenarios.map((scenario) => valueOf(scenarioTags(scenario), tag))));
       return bad(`${counted}, and no scenario has these tags with constant values${hint}`);
     }
-    // The phases of a scenario's requests are summed, so they cannot follow a step that has other tags.
+    // Request timings (`http_req_*`) are summed per scenario, so every step must match the tags as its scenario does.
     const differs = ({ scenario, scenarioIndex, step }: PlannedRequest): boolean =>
       scenarioIndex >= 0 && has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
     const other = metric.startsWith("http_req_") ? this.#requests.find(differs) : undefined;
@@ -199,7 +199,7 @@ function valueOf(tags: Tags, tag: string): string {
   return Object.hasOwn(tags, tag) ? tags[tag]! : "";
 }
 
-/** Suggests the closest of the values, or else lists some of them. k6 puts `::` before the name of a group. */
+/** Suggests the closest value, or else lists some values. Ignores the `::` that k6 puts before a group name. */
 function hintFor(value: string, values: ReadonlySet<string>): string {
   const others = [...values].filter((each) => each !== "");
   const near = didYouMean(value.replace(/^::/, ""), others);
@@ -207,7 +207,7 @@ function hintFor(value: string, values: ReadonlySet<string>): string {
   return `; the values are ${others.slice(0, MAX_LISTED).join(", ")}${others.length > MAX_LISTED ? " and more" : ""}`;
 }
 
-/** Returns why a metric is not kept by a built-in tag, or null if it is. */
+/** Returns an error message if `metric` is not broken down by the built-in `tag`, and otherwise null. */
 function notKeptBy(metric: string, tag: string): string | null {
   if (BY_SCENARIO_ONLY.includes(metric) && BUILT_IN_TAGS.has(tag) && tag !== "scenario")
     return `${metric} is counted by scenario, not by step or ${tag}: use {scenario:…} or a constant tag of the scenario`;
@@ -238,7 +238,7 @@ function expects({ protocol, checks }: RequestStep, status: number): boolean {
   return checks.find((check) => check.kind === "status")?.anyOf.includes(status) ?? (status > 0 && status < 400);
 }
 
-/** The first release accepted such a selector with the tags `scenario` and `name`, so that only gets a warning. */
+/** Rejects a `checks` selector without checks. With only `scenario` and `name` it stays valid, as first released. */
 function noCheckError(metric: string, tags: Tags, { requests, where }: Selection): string | null {
   if (metric !== "checks" || requests.some(({ step }) => step.checks.length > 0)) return null;
   const isReleased = Object.keys(tags).every((tag) => tag === "scenario" || tag === "name");

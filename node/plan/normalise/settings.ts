@@ -19,7 +19,7 @@ import type { Plan, ScriptSettings } from "../types.ts";
 type Values = Readonly<Record<string, unknown>>;
 type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "proxies" | "hosts" | "observe">;
 
-/** The targets are null if they are invalid. */
+/** `targets` is null if the plan's targets are invalid. */
 export function readSettings(
   document: Values,
   targets: readonly string[] | null,
@@ -37,7 +37,7 @@ export function readSettings(
   };
 }
 
-/** Returns the metrics that thresholds of this document may name beside those of every plan. */
+/** Returns the metrics that this document's thresholds may name in addition to the built-in metrics. */
 export function declaredMetrics(document: Values): DeclaredMetrics {
   const { script, observe } = document;
   if (!isMap(script)) {

@@ -9,20 +9,20 @@ import { present } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { KnownVariables } from "./variables.ts";
 
-/** This is one header, one query parameter, or `auth`, whose name is then that of its header. */
+/** One default: a header, a query parameter, or `auth`, whose `name` is "authorization". */
 interface Entry {
   readonly key: "headers" | "query" | "auth";
   readonly name: string;
   readonly value: unknown;
   readonly path: Path;
   readonly templates: readonly string[];
-  /** These are the reads of the latest flow in which a step got the entry. It is checked once for each flow. */
+  /** Identifies the last flow in which a step used this default, so that the default is checked once per flow. */
   usedIn: KnownVariables["read"] | null;
-  /** These are the variables of a flow in which a step could not have the entry. */
+  /** The variables of a flow in which a step skipped this default because a variable was not defined yet. */
   skippedIn: KnownVariables | null;
 }
 
-/** An entry costs each step about this much besides its text. */
+/** The approximate overhead, in characters, of one default in one step. */
 const ENTRY_CHARS = 50;
 
 /** The `defaults` of the plan or of one scenario. */
@@ -30,10 +30,10 @@ export class StepDefaults {
   readonly #written: Written;
   readonly #outer: StepDefaults | null;
   readonly #entries: Entry[] = [];
-  /** This counts the characters that the plan's defaults and those of all scenarios have added to steps. */
+  /** The characters that all defaults have added to steps so far. The plan and its scenarios share this counter. */
   readonly #added: { chars: number };
 
-  /** `written` must be valid. The `outer` defaults apply where these say nothing. */
+  /** `written` must be valid. The `outer` defaults apply to whatever `written` does not set. */
   constructor(written: unknown, path: Path, outer: StepDefaults | null) {
     this.#written = isMap(written) ? written : {};
     this.#outer = outer;
@@ -58,8 +58,8 @@ export class StepDefaults {
   }
 
   /**
-   * Returns the step with the entries under `keys` added. An entry whose variable no earlier step defines is left out,
-   * so that the request that fetches a token does not need that token.
+   * Returns the step with the defaults of the kinds in `keys` added. A default is skipped if it uses a variable that is
+   * not defined yet, so that the request that fetches a token does not itself need the token.
    */
   apply(step: Written, keys: readonly Entry["key"][], variables: KnownVariables): Written {
     if (step["defaults"] === false || this.#added.chars > LIMITS.defaultsChars) return step;
@@ -80,7 +80,7 @@ export class StepDefaults {
     return this.#outer?.apply(result, keys, variables) ?? result;
   }
 
-  /** Reports defaults that are too large, and each entry that no step could have, whose variable is probably misspelt. */
+  /** Reports defaults that are too large, and defaults that every step skipped, probably due to a misspelt variable. */
   check(problems: Problem[]): void {
     if (this.#added.chars > LIMITS.defaultsChars) {
       const message = `must add at most ${LIMITS.defaultsChars} characters to all steps together; split the plan`;
@@ -111,7 +111,7 @@ function hasOwn(step: Written, { key, name }: Entry): boolean {
   }
   const lower = name.toLowerCase();
   if (lower === "authorization" && step["auth"] !== undefined) return true;
-  // A form sent under the content type of the plan's other requests would be unreadable.
+  // A form or multipart body never gets the default content type, because the server could not parse it.
   if (lower === "content-type" && present(step, ["form", "multipart"]).length > 0) return true;
   return Object.keys(step["headers"] ?? step["metadata"] ?? {}).some((each) => each.toLowerCase() === lower);
 }

@@ -27,12 +27,12 @@ class Numbering {
 export class StepNames {
   readonly #masked: Numbering;
   readonly #unmasked: Numbering;
-  /** Maps the unmasked form of each default name to the name. */
+  /** Maps the unmasked form of each default name to the masked name that results use. */
   readonly #names = new Map<string, string>();
   /** Maps each default name to its masked and unmasked form without a number. */
   readonly #stems = new Map<string, readonly string[]>();
 
-  /** Default names avoid the `explicit` names of the plan. */
+  /** `explicit` holds the names that the user gave to steps. Default names never collide with them. */
   constructor(explicit: ReadonlySet<string>) {
     this.#masked = new Numbering(explicit);
     this.#unmasked = new Numbering(explicit);
@@ -56,7 +56,7 @@ export class StepNames {
     return this.#stems.has(name) && this.#names.get(name) !== name;
   }
 
-  /** Returns those of `steps` that would all be called `written` if they were not numbered. */
+  /** Returns the names in `steps` that equal `written` apart from a suffix such as ` #2`. */
   sharing(written: string, steps: readonly string[]): string[] {
     return steps.filter((step) => this.#stems.get(step)?.includes(written));
   }

@@ -14,9 +14,9 @@ export interface TargetOptions {
 }
 
 export interface ChosenTarget {
-  /** The document with the target that its steps were written for. */
+  /** The document. Its `target` is still the one that the steps were written for. */
   readonly values: Values;
-  /** The target that the steps must be moved to, or null if they stay. */
+  /** The target that replaces the document's target in all steps, or null if there is no replacement. */
   readonly replacement: Target | null;
   readonly problems: readonly Problem[];
   readonly warnings: readonly Problem[];
@@ -28,7 +28,7 @@ export function chooseTarget(values: Values, { target, defaultTarget }: TargetOp
   const hasOwn = Object.hasOwn(values, "target");
   if (target === undefined) {
     if (defaultTarget === undefined) return kept;
-    // The same URL serves POST /tests, so a query in it is no error.
+    // A query in --target-url is only a warning, because the same URL is also used by POST /tests.
     const base = defaultTarget.replace(/[?#].*/s, "");
     const dropped =
       base === defaultTarget ? [] : about("is taken from --target-url without its query; put that in the steps");
@@ -44,7 +44,7 @@ export function chooseTarget(values: Values, { target, defaultTarget }: TargetOp
   }
   const [from] = own;
   const to = readTarget(target);
-  // No step can be on a target that is missing or only a placeholder, so there is nothing to move.
+  // If the plan's target is missing or a placeholder, no step can refer to it, so just set the new target.
   if (!from?.ok || !to.ok) return { ...kept, values: { ...values, target } };
   const losesPath = from.value.basePath !== "" && to.value.basePath === "" && !target.endsWith("/");
   const lost = `has the base path ${from.value.basePath}, which --target replaces too; add it to --target, or end --target with / if none is meant`;

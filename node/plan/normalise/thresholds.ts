@@ -29,7 +29,7 @@ export function readThresholds(
   if (!isMap(written)) return { thresholds, selectors };
   const selectable = new Selectable(known);
   const { declared } = known;
-  // Each selector is compared with every step, so those beyond the limit, which the schema reports, are left out.
+  // Comparing a selector with every step is slow, so skip thresholds beyond the limit. The schema reports them.
   for (const [text, list] of Object.entries(written).slice(0, LIMITS.thresholds)) {
     const path = ["thresholds", text];
     const selector = readSelector(text, { declared, isKnown: (tag, value) => selectable.isKnown(tag, value) });
@@ -47,7 +47,7 @@ export function readThresholds(
   return { thresholds, selectors };
 }
 
-/** Code sets its tags while it runs, so any selector may match. */
+/** A test without steps, such as a script, sets its tags at run time, so any selector is accepted. */
 function selectedTags(selector: Selector, selectable: Selectable, hasSteps: boolean): Read<Tags> {
   if (!hasSteps) return good(selector.tags);
   if (!OBSERVED_METRICS.has(selector.metric)) return selectable.resolve(selector);

@@ -7,7 +7,7 @@ import { didYouMean } from "../syntax/suggest.ts";
 import { BUILTINS, TIMESTAMP, parseTemplate, referencesIn } from "../syntax/template.ts";
 import { type Environment, missingVariable } from "./environment.ts";
 
-/** What the flows of one plan have been found to use. */
+/** The environment variables and secrets that a plan's flows use. */
 export interface Usage {
   readonly env: Map<string, string>;
   readonly secrets: Set<string>;
@@ -28,7 +28,7 @@ export class KnownVariables {
   readonly #known: Set<string>;
   /** These are the variables that steps have defined, in order. */
   readonly #defined: string[] = [];
-  /** A later round of a loop sees what any step of the loop defines. These are the variables of each open loop. */
+  /** For each enclosing loop, the variables that its steps define. Any step of the loop sees them in later rounds. */
   readonly #loops: ReadonlySet<string>[] = [];
   readonly #isTimestampBuiltIn: boolean;
 
@@ -39,7 +39,7 @@ export class KnownVariables {
     this.#isTimestampBuiltIn = !this.#known.has(TIMESTAMP) && !all.includes(TIMESTAMP);
   }
 
-  /** These are the variables that the steps so far have left for later ones. */
+  /** The variables that the steps so far have defined for later steps. */
   get defined(): readonly string[] {
     return this.#defined;
   }
@@ -61,7 +61,7 @@ export class KnownVariables {
       this.#context.problems.push({ path, atKey: true, message: `is the name of a ${owner}; choose another` });
   }
 
-  /** Reads branches that cannot see each other's variables. The steps after them see those of all. */
+  /** Reads branches that cannot see each other's variables. Later steps see the variables of every branch. */
   inBranches<T, R>(branches: readonly T[], read: (branch: T, index: number) => R): R[] {
     const before = this.#defined.length;
     const added = new Set<string>();
@@ -75,7 +75,7 @@ export class KnownVariables {
     return results;
   }
 
-  /** Reads a loop. `own` are its element and index, and `later` the variables that its steps define. */
+  /** Reads a loop. `own` names its element and index variables, and `later` the variables that its steps define. */
   inLoop<R>(own: readonly string[], later: readonly string[], read: () => R): R {
     const added = own.filter((name) => !this.#known.has(name));
     for (const name of added) this.#known.add(name);
@@ -92,7 +92,7 @@ export class KnownVariables {
     return !parts.ok || referencesIn(parts.value).every(({ kind, name }) => kind !== "variable" || this.#has(name));
   }
 
-  /** A secret may stand only in what `isSent` to the target, because other values can reach results and other agents. */
+  /** Secrets are allowed only if `isSent` (to the target), because other values can reach results and other agents. */
   checkTemplates(templates: Iterable<readonly [Path, string]>, isSent: boolean): void {
     for (const [path, text] of templates) {
       const parts = text.includes("{{") ? parseTemplate(text) : null;
@@ -127,7 +127,7 @@ export class KnownVariables {
     const { problems } = this.#context;
     if (!this.read.has(name)) this.read.set(name, path);
     if (this.#has(name) || this.#loops.some((later) => later.has(name))) return;
-    // The search for a hint reads every variable, so it is skipped for the errors that are only counted.
+    // Finding a hint scans every variable, so skip it once errors are only counted and no longer listed.
     const hint = problems.length < LIMITS.diagnostics ? didYouMean(name, this.#known) : "";
     const isCondition = ["if", "while", "until"].includes(String(path.at(-1)));
     const quotes = isCondition && hint === "" ? `; as text it needs quotes: '${name}'` : "";

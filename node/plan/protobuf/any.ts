@@ -14,7 +14,7 @@ export function typeOfUrl(root: Root, url: unknown): Type | null {
   }
 }
 
-/** Lets the root find the types that it lacks in other roots. ProtoJSON looks the type of an `Any` up in this way. */
+/** Makes `root.lookupType` fall back to other roots. ProtoJSON uses that method to find the type of an `Any`. */
 export function borrowTypes(root: Root, others: () => Iterable<Root>): void {
   const { lookupType } = Object.getPrototypeOf(root) as Root;
   const has = (each: Root, name: string): boolean => each.lookup(name) !== null;
@@ -24,7 +24,7 @@ export function borrowTypes(root: Root, others: () => Iterable<Root>): void {
   };
 }
 
-/** Has the members of a type that ProtoJSON reads, and presents the bytes of a message as its only field. */
+/** A stand-in for an unknown type, with just the members that ProtoJSON needs. Its only field is the raw bytes. */
 const OPAQUE = {
   fullName: "",
   decode: (value: Uint8Array) => ({ value }),

@@ -1,4 +1,4 @@
-// Converts the texts that variables have put into a message, where ProtoJSON wants another kind of value.
+// Variables always produce strings. This converts them to the types that ProtoJSON expects for a message's fields.
 
 import type { Field, Type } from "protobufjs";
 import { isMap, mapValues } from "../syntax/is-map.ts";
@@ -12,7 +12,7 @@ export function fieldNamed(type: Type, name: string): Field | undefined {
   return type.fieldsArray.find((each) => each.name === name || each.protoName === name || each.jsonName === name);
 }
 
-/** Returns a copy in which a text is read as JSON if it stands for a boolean, an enum number, a list or a message. */
+/** Returns a copy of the message in which strings in boolean, enum, list and message fields are parsed as JSON. */
 export function coerced(type: Type, message: unknown): unknown {
   if (!isMap(message)) return message;
   const actual = type.fullName === ANY ? typeOfUrl(type.root, message["@type"]) : type;

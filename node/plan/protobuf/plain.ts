@@ -22,16 +22,16 @@ export interface PlainType {
   readonly byJsonName: Map<string, PlainField>;
 }
 
-/** The converter counts down the values that it may still add, and shows fields that are not set as null if asked to. */
+/** `left` limits how many more fields the converter may output. With `showsUnset`, unset fields are output as null. */
 export interface Defaults {
   left: number;
   readonly showsUnset: boolean;
 }
 
-/** Any integer of nine digits fits into every integer type that allows its sign. */
+/** An integer of up to nine digits fits in every protobuf integer type, provided that the type allows its sign. */
 const MAX_SMALL = 999_999_999;
 const SMALL = /^(?:0|[1-9]\d{0,8})$/;
-/** A deeper request is left to the general converter, which has the limit. */
+/** A message nested more deeply is left to the general converter, which enforces the real limit. */
 const MAX_DEPTH = 20;
 const ZEROS = { string: "", bool: false, signed: 0, unsigned: 0, long: "0" } as const;
 
@@ -102,7 +102,7 @@ function fromValue({ kind, enumeration, message }: PlainField, value: unknown, d
     : undefined;
 }
 
-/** Returns a decoded message as JSON, with the fields that have their default value. */
+/** Converts a decoded message to JSON, including the fields that have their default value. */
 export function toPlainJson(type: PlainType, message: Values, defaults: Defaults): Values {
   const json: Values = {};
   defaults.left -= type.fields.length;

@@ -4,12 +4,12 @@ import { createRequire } from "node:module";
 import type { INamespace, Namespace, Root } from "protobufjs";
 
 const require = createRequire(import.meta.url);
-/** The bundler follows `require`, which it can do only with a fixed name. */
+/** A second name for `require`, for computed paths. The bundler resolves `require` calls, and needs fixed paths. */
 const requireComputed = createRequire(import.meta.url);
 const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 
 export interface Source {
-  /** Messages call the file by this path, and its imports are searched for from there. */
+  /** The path shown in error messages. The file's imports are resolved relative to this path. */
   readonly path: string;
   /** A file that is reachable by two paths has one identity, so that it is loaded once. */
   readonly identity: string;
@@ -17,10 +17,10 @@ export interface Source {
 }
 
 export interface Loader {
-  /** Returns the user's file of an import, or null if there is none. */
+  /** Returns the user's file that an import refers to, or null if there is none. */
   find(name: string, from: Source): Source | null;
   missing(name: string, from: Source): Error;
-  /** Runs a step of protobufjs, and explains what it throws. `file` is null for the step that resolves the types. */
+  /** Runs `act` and turns errors of protobufjs into readable ones. `file` is null while types are being resolved. */
   attempt<T>(file: Source | null, act: () => T): T;
 }
 
@@ -35,7 +35,7 @@ export function parseSources(files: readonly Source[], loader: Loader): Root {
     if (known.has(file.identity)) continue;
     known.add(file.identity);
     const { imports = [], weakImports = [] } = loader.attempt(file, () =>
-      // The parser ends a comment only at a line feed.
+      // Normalise line ends, because protobufjs ends a comment only at a line feed.
       protobuf().parse(file.read().replace(/\r\n?/g, "\n"), root),
     );
     for (const name of [...imports, ...weakImports]) {
@@ -71,7 +71,7 @@ function addWellKnown(root: Root, name: string): boolean {
   if (json === null) return false;
   const types = ((json.nested!["google"] as INamespace).nested!["protobuf"] as INamespace).nested!;
   const space: Namespace = root.define("google.protobuf");
-  // Some of these files repeat the types that they import.
+  // Skip types that already exist, because some of these files repeat the types that they import.
   space.addJSON(Object.fromEntries(Object.entries(types).filter(([type]) => space.get(type) === null)));
   return true;
 }

@@ -18,7 +18,7 @@ type Message = Record<string, unknown>;
 type ScalarReader = Record<string, () => unknown>;
 type ScalarWriter = Record<string, (value: unknown) => Writer>;
 
-/** A value is a message of the type `message`, or else a scalar that the method `scalar` reads and writes. */
+/** How to encode one value: as the type `message`, or, if that is null, with the reader or writer method `scalar`. */
 interface Slot {
   readonly id: number;
   readonly wireType: number;
@@ -33,7 +33,7 @@ interface FieldCodec extends Slot {
   readonly entry: readonly [Slot, Slot] | null;
 }
 
-/** The codecs of a type are in the order of their numbers, in which they are written. */
+/** The field codecs of each type, sorted by field number, which is the order in which fields are written. */
 const codecs = new WeakMap<Type, ReadonlyMap<number, FieldCodec>>();
 
 /** Makes `create`, `encode` and `decode` of every type in the namespace work without generating code. */
@@ -44,7 +44,7 @@ export function withoutGeneratedCode<Space extends NamespaceBase>(space: Space):
 }
 
 function interpret(type: Type): void {
-  // The setter puts the default value of each field on the prototype.
+  // Setting `ctor` makes protobufjs put each field's default value on the prototype.
   type.ctor = function () {} as never;
   Object.assign(type, {
     setup: () => type,
@@ -83,7 +83,7 @@ function slotOf(id: number, scalar: string, message: Type | null): Slot {
   return { id, scalar, message, wireType: message === null ? WIRE_TYPES[scalar]! : LENGTH_DELIMITED };
 }
 
-/** The message must have no field without presence at its default value, which is so for those from ProtoJSON. */
+/** Fields without presence must be absent if they have their default value. ProtoJSON's messages satisfy this. */
 function writeMessage(type: Type, message: Message, writer: Writer): Writer {
   for (const codec of codecsOf(type).values()) {
     const { field, entry, id } = codec;
@@ -118,7 +118,7 @@ function writeValue({ id, wireType, scalar, message }: Slot, value: unknown, wri
   return writeMessage(message, value as Message, writer.fork()).ldelim();
 }
 
-/** Reads up to `end`, or up to the tag that ends `group`. A message that occurs twice is merged `into` the first. */
+/** Reads up to `end`, or to the end tag of `group`. If a message field occurs twice, `into` is the earlier value. */
 function readMessage(type: Type, reader: Reader, end: number, depth: number, into: unknown, group = 0): Message {
   if (depth > MAX_DEPTH) throw new Error("max depth exceeded");
   const message = (into ?? new type.ctor()) as Message;

@@ -31,14 +31,14 @@ const SHARED_KEYS = {
   declare: optional(flag("If true, the AMQP queue is declared as a durable one before it is used. Default: `false`.")),
 };
 
-/** A binding key with wildcards is taken to belong to a topic exchange, and a variable to give one word. */
+/** Assumes that a binding key with wildcards is for a topic exchange, and that each variable expands to one word. */
 function matches(filter: string, key: string, subscribe: MessageSettings, publish: MessageSettings): boolean {
   const exchange = subscribe.values!["exchange"];
   if (exchange !== publish.values!["exchange"] || exchange?.includes("{{") === true) return false;
   if (subscribe.values!["vhost"] !== publish.values!["vhost"]) return false;
   if (exchange === undefined) return filter === key;
   const words = key.split(".");
-  // Element n is true if the part of the filter that has been read matches the first n words.
+  // `reached[n]` is true if the filter's words so far match the first n words of the key.
   let reached = [true, ...words.map(() => false)];
   for (const wanted of filter.split(".")) {
     const [before, first] = [reached, reached.indexOf(true)];

@@ -1,4 +1,4 @@
-// Converts the tests with which a step picks the message or the event that it waits for.
+// Converts the conditions that select which message or event a step waits for.
 
 import { isMap } from "../syntax/is-map.ts";
 import type { RequestStep } from "../types.ts";
@@ -12,7 +12,7 @@ export function awaitedOf(name: string, tests: unknown): Pick<RequestStep, "awai
   return awaited.length === 0 ? {} : { awaited };
 }
 
-/** Returns the values that the tests under `key` compare with. A regular expression is no template. */
+/** Returns the templates in the conditions under `key`. Regular expressions are skipped, as they are not templates. */
 export function templatesOfAwaited(step: Written, key: string): PlacedTemplate[] {
   const within = (value: unknown): string[] => {
     if (typeof value !== "object" || value === null) return typeof value === "string" ? [value] : [];

@@ -6,7 +6,7 @@ import { exactlyOne, leaf, oneOf, optional, present, readMatch, struct } from ".
 import type { AwsSigning, BodyOptions, Coding } from "../types.ts";
 import type { Written } from "./protocol.ts";
 
-/** A load thread keeps a list with an entry for every 4 MiB of a generated body, so the size needs some limit. */
+/** Limits a generated body, because a load thread keeps one list entry for every 4 MiB of the body. */
 const MAX_BODY_BYTES = 2 ** 40;
 
 function readSize(input: unknown): Read<number> {
@@ -52,7 +52,7 @@ export const BODY_OPTIONS = {
   ),
 };
 
-/** `bodies` has the keys with which the step gives a body. */
+/** `bodies` lists the body keys that the step has, such as `json` or `bodySize`. */
 export function bodyOptionConflicts(step: Written, bodies: readonly string[]): string[] {
   const errors: string[] = [];
   if (step["compress"] !== undefined) {

@@ -1,4 +1,4 @@
-// Builds the definition of a broker's protocol from what sets it apart: its keys, topics and acknowledgement levels.
+// Builds a broker protocol's definition from its specifics: its keys, topic rules and acknowledgement levels.
 
 import { usageError } from "../../common/errors.ts";
 import { isMap } from "../syntax/is-map.ts";
@@ -19,17 +19,17 @@ export interface Broker extends Omit<BrokerSyntax, "covers"> {
   readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
   /** These levels of `ack` wait for a reply that checks and captures can read. */
   readonly replyAcks?: readonly string[];
-  /** Returns what is wrong with a topic, or null. Each variable in it has been replaced by `VARIABLE`. */
+  /** Returns why a topic is invalid, or null. Each variable in `topic` has been replaced by `VARIABLE`. */
   flawOf(topic: string, subscribes: boolean): string | null;
-  /** This matches the start of a subscription that names its group, and says nothing about the topics. */
+  /** Matches the prefix of a subscription that names its group, such as MQTT's `$share/NAME/`. It is not a topic level. */
   readonly groupPrefix?: RegExp;
-  /** The topics have `VARIABLE` in place of each variable. The filter has none. By default, both must be equal. */
+  /** Returns true if `filter` matches `topic`, in which `VARIABLE` replaces each variable. The default is equality. */
   matches?(filter: string, topic: string, subscribe: MessageSettings, publish: MessageSettings): boolean;
-  /** Changes a finished step. The messages that it passes to `refuse` become errors of the plan. */
+  /** Adjusts a step after the common conversion. Calling `refuse` reports an error in the plan. */
   finish?(step: MessageStep<Protocol>, written: Written, refuse: (key: string, message: string) => void): object;
 }
 
-/** This character is no wildcard and no separator in any protocol, and no topic contains it. */
+/** Stands in for a variable in a topic. No protocol uses it as a wildcard or separator, and no topic contains it. */
 export const VARIABLE = "\ue000";
 
 function outline(template: string): string {
@@ -37,9 +37,9 @@ function outline(template: string): string {
 }
 
 /**
- * A step's `message.settings` has `ack`, the broker's own keys of the step, and the keys under the scenario's key, as
- * they were written. Each string among them is also in `message.values`, under a path such as `headers.trace`, and so
- * is the `topic`.
+ * A step's `message.settings` holds `ack`, the step's broker-specific keys, and the scenario's connection settings, all
+ * as written. `message.values` holds the `topic` and every string of those settings, under a path such as
+ * `headers.trace`.
  */
 export function brokerDefinition(broker: Broker): ProtocolDefinition {
   const { protocol, schemes, scenarioSchema, publishKeys, subscribeKeys, matches = (a, b) => a === b } = broker;
@@ -57,7 +57,7 @@ export function brokerDefinition(broker: Broker): ProtocolDefinition {
     metrics: ["messages"],
     noun: "messages",
     hasStatus: false,
-    // The schema and the templates of the steps are those of broker-steps.ts.
+    // `schema` and `templates` are placeholders. broker-steps.ts defines the real ones for the steps.
     schema: scenarioSchema,
     templates: () => [],
     broker: { publishKeys, subscribeKeys, covers, groupOf: broker.groupOf },
@@ -136,7 +136,7 @@ function textsIn(map: Written, prefix: string): [path: string, text: string][] {
   );
 }
 
-/** A parameter of the URL's query sets the step's key of that name, or else the key under the scenario's settings. */
+/** Builds a scenario from a broker URL. A query parameter sets the step key of that name, or a connection setting. */
 function scenarioOfUrl(
   broker: Broker,
   { url, topic, username, password, ack, payload, subscribes }: UrlRequest,

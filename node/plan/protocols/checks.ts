@@ -145,7 +145,7 @@ function match(subject: string, source: Source, written: Expected, field = ""): 
   };
 }
 
-/** The name of a check is a tag of its series, so its parts are cut to this length. */
+/** The maximum length of each part of a check's name, because the name becomes a tag value. */
 const MAX_WORDING = 120;
 
 /** The words for the tests that compare with one value. The name of a check lists its tests in this order. */
@@ -218,7 +218,7 @@ function sourceOf(options: CaptureOptions): Source {
   };
 }
 
-/** Returns what a source looks for, as it stands in the plan. It is empty for the status and the whole body. */
+/** Returns the path, name, pattern or selector of a source. It is empty for the status and the whole body. */
 export function placeOf(source: Source): string {
   if (source.kind === "json" || source.kind === "xpath") return source.path;
   if (source.kind === "cookie") return source.cookie;

@@ -1,4 +1,4 @@
-// Finds the target of a step that has no URL: the one that its key `to` names, or else the first that fits.
+// Finds the target of a step without a URL: the target that `to` names, or else the first with a matching scheme.
 
 import type { Path } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
@@ -21,7 +21,7 @@ export function targetOf({ to }: Written, schemes: Schemes, { targets }: StepCon
   return targets?.find((target) => (wanted === null ? fits(target) : target === wanted)) ?? "";
 }
 
-/** Returns the origin like `targetOf`, and adds a problem if there is none. */
+/** Returns the origin that a step is sent to, and adds a problem if the plan has no matching target. */
 export function checkedTargetOf(step: Written, schemes: Schemes, path: Path, context: StepContext): string {
   const { targets, problems } = context;
   const target = targetOf(step, schemes, context);

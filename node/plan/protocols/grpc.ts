@@ -64,7 +64,7 @@ const COMPRESSION = leaf(
   { enum: ["gzip", "deflate"] },
   "Compresses the request messages with `gzip` or `deflate`. Compressed responses are read in any case.",
 );
-/** A plan could not hold many more messages. `stream.repeat` sends a list again. */
+/** The limit on `messages`. Many more would not fit in a plan, and `stream.repeat` can send the list repeatedly. */
 const MAX_MESSAGES = 10_000;
 
 const CALL = struct(
@@ -205,10 +205,10 @@ function selectorOf(rpc: Rpc | null, path: Path, { warnings }: StepContext): Sel
   };
 }
 
-/** Finds a JSON path, which the step has at `at`, in the response type. Returns null if it is not known to be there. */
+/** Looks up a JSON path in the response type, or returns null. `at` is the path's place in the step, for warnings. */
 type Select = (jsonPath: string, at: Path) => Selection | null;
 
-/** Returns the check with its path and value spelt as in a decoded response, which may differ from the .proto file. */
+/** Rewrites a check's path and value to match a decoded response, whose spelling may differ from the .proto file. */
 function decodedCheck(check: Check, select: Select): Check {
   if (check.kind === "match" && check.source.kind === "json") {
     const found = select(check.source.path, ["expect", "json", check.source.path]);
@@ -247,7 +247,7 @@ function decodedCapture(capture: Capture, select: Select): Capture {
   return selection === null ? capture : { ...capture, source: { kind: "json", path: jsonPathText(selection.path) } };
 }
 
-/** Returns a gRPC method, or null if its types are unknown or are to be asked from the target. */
+/** Returns a gRPC method, or null if its types are unknown or will come from server reflection. */
 function rpcFor(method: string, path: Path, { protos, problems }: StepContext): Rpc | null {
   const rpc = protos()?.isReflected(method) === true ? undefined : protos()?.find(method);
   if (rpc === undefined) return null;

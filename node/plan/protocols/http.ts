@@ -135,7 +135,7 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
   normalise(step, common, path, { targets, problems }) {
     const key = urlKeyOf(step);
     const { bodyOptions } = bodyOptionsOf(step);
-    // An SSE step is normalised here too, but its driver answers no challenge.
+    // SSE steps use this code too, but their driver cannot answer a Digest challenge.
     const answersDigest = bodyOptions?.digest !== undefined && step["sse"] === undefined;
     const headers = headersOf(answersDigest ? { ...step, auth: undefined } : step, path, problems);
     if (bodyOptions !== undefined)

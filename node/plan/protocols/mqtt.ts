@@ -125,7 +125,7 @@ export const MQTT = brokerDefinition({
     ["2", true],
   ],
   flawOf,
-  // A variable may give several levels, but it is taken for one, as it nearly always is.
+  // Matching assumes that each variable expands to one topic level, which is nearly always true.
   matches: matchesFilter,
   groupPrefix: SHARED_FILTER,
   groupOf: ({ topic }) => (SHARED_FILTER.test(topic!) ? topic! : null),

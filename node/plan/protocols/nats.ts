@@ -28,7 +28,7 @@ function flawOf(subject: string, subscribes: boolean): string | null {
   return tokens.includes("*") || tokens.includes(">") ? "must be one subject, without the wildcards * and >" : null;
 }
 
-/** A variable may give several tokens, but it is taken for one, as it nearly always is. */
+/** Assumes that each variable in a subject expands to one token, which is nearly always true. */
 function matches(filter: string, subject: string): boolean {
   const [wanted, tokens] = [filter.split("."), subject.split(".")];
   const fits = wanted.at(-1) === ">" ? tokens.length >= wanted.length : tokens.length === wanted.length;
@@ -53,6 +53,6 @@ export const NATS = brokerDefinition({
   replyAcks: ["reply", "jetstream"],
   flawOf,
   matches,
-  // The server picks one member of all matching subscriptions with this name, even if their subjects differ.
+  // NATS delivers a message to one matching subscriber of a queue group, even if the members' subjects differ.
   groupOf: ({ queue }) => queue ?? null,
 });

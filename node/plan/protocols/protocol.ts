@@ -33,43 +33,43 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   /** A step belongs to this protocol if it has one of these keys. */
   readonly keys: readonly string[];
   readonly schemes: Schemes;
-  /** The step's key holds a URL or the name of a method, or else the key `to` names one of the targets. */
+  /** How a step names its target: with a URL, with a gRPC method, or with the key `to`. */
   readonly destination: "url" | "method" | "to";
   /** These keys of a scenario apply to the protocol's steps. */
   readonly scenarioKeys: readonly string[];
-  /** This is the schema of the scenario's key that has the protocol's name. Every string under it is a template. */
+  /** The schema of the protocol's settings in a scenario, such as `mqtt: {…}`. Every string in them is a template. */
   readonly scenarioSchema?: Schema;
-  /** These metrics count the protocol's steps and leave out those of protocols that do not list them. */
+  /** Protocol-specific metrics. Each counts only the steps of the protocols that list it here. */
   readonly metrics: readonly MetricName[];
-  /** Error messages call the steps by this plural. */
+  /** The plural noun for these steps in error messages, such as "HTTP requests". */
   readonly noun: string;
   /** If this is false, every result has the status 0. */
   readonly hasStatus: boolean;
   readonly schema: Schema;
-  /** Returns the name of a step that has none, and then its masked form if it can hold credentials. */
+  /** Returns the name for an unnamed step, followed by a masked form if the name may contain credentials. */
   defaultName(step: Written, context: StepContext): readonly [unmasked: string, masked?: string];
   /** Returns the step's templates except its tags and checks, so that their variables can be checked. */
   templates(step: Written): PlacedTemplate[];
-  /** `step` has the keys of the plan's `defaults`, and `own` is the same step without them. */
+  /** `step` has the plan's `defaults` applied, and `own` is the same step without the defaults. */
   normalise(step: Written, common: CommonFields, path: Path, context: StepContext, own?: Written): Step;
-  /** Returns the metrics that the driver records for a step, which may be invalid. Thresholds may then name them. */
+  /** Returns the extra metrics that the driver records for a step, so thresholds can name them. `step` may be invalid. */
   records?(step: Written): NonNullable<RequestStep["records"]>;
   /** Returns the keys of a scenario, with its `flow`, for a command that was given a URL of this protocol. */
   scenarioOfUrl?(wanted: UrlRequest): Written;
-  /** A protocol whose steps are `publish` and `subscribe` has this. */
+  /** Present only for brokers, whose steps are `publish` and `subscribe`. */
   readonly broker?: BrokerSyntax;
 }
 
-/** The steps of all brokers have the same keys, and the scheme of a step's target decides whose step it is. */
+/** All brokers share the steps `publish` and `subscribe`. The scheme of a step's target selects the broker. */
 export interface BrokerSyntax {
-  /** These optional keys are the broker's own. Brokers that have a key of the same name must share its schema. */
+  /** The broker's own optional step keys. If two brokers have a key with the same name, they must use the same schema. */
   readonly publishKeys: Readonly<Record<string, Schema>>;
   readonly subscribeKeys: Readonly<Record<string, Schema>>;
-  /** Returns true if a subscriber certainly gets all that a step publishes. Both steps have the same target. */
+  /** Returns true if `subscribe` is sure to receive everything that `publish` sends, given the same target. */
   covers(subscribe: RequestStep, publish: RequestStep): boolean;
   /**
-   * Takes the `message.values` of a `subscribe` step. Returns a template that names the group whose members divide the
-   * messages among them, or null if each subscriber gets all.
+   * Returns the template for the name of a `subscribe` step's queue group, whose members share the messages. Returns
+   * null if every subscriber gets every message. `values` is the step's `message.values`.
    */
   groupOf(values: Readonly<Record<string, string>>): string | null;
 }
@@ -88,7 +88,7 @@ export interface UrlRequest {
   readonly subscribes: boolean;
 }
 
-/** Returns the templates under those of `keys` that the step has. Every string in a value of any shape is one. */
+/** Returns every string under the step's `keys`, at any depth, because each string is a template. */
 export function templatesAt(step: Written, keys: readonly string[]): PlacedTemplate[] {
   return keys.flatMap((key) => stringsIn(step[key]).map((text): PlacedTemplate => [[key], text]));
 }

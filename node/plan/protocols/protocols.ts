@@ -13,12 +13,12 @@ import { SOCKET } from "./socket.ts";
 
 const require = createRequire(import.meta.url);
 
-/** A row has what every plan needs to know of a protocol. The rest is loaded by the first plan that uses it. */
+/** The facts about a protocol that every plan needs. `load` imports the rest when a plan first uses the protocol. */
 interface Row {
   readonly keys: readonly string[];
   /** Maps the schemes to their default ports. */
   readonly schemes: Readonly<Record<string, number | null>>;
-  /** This describes the scenario's key that has the protocol's name, if there is one. */
+  /** The description of the protocol's settings in a scenario, such as `mqtt: {…}`, if the protocol has any. */
   readonly settings?: string;
   load(): ProtocolDefinition;
 }
@@ -73,7 +73,7 @@ const ROWS: Readonly<Record<Protocol, Row>> = {
 
 const NAMES = Object.keys(ROWS) as Protocol[];
 
-/** Reading a property loads that protocol. */
+/** The protocols' definitions. Each is loaded lazily, when its property is first read. */
 export const PROTOCOLS = Object.defineProperties(
   {},
   Object.fromEntries(NAMES.map((name) => [name, { enumerable: true, get: once(ROWS[name].load) }])),
@@ -106,7 +106,7 @@ export function stepSchemas(): Schema[] {
   return [...own, ...Object.values(brokerSteps())].map(({ schema }) => schema);
 }
 
-/** Returns the protocol whose key a step has, or null if it has none, as a pause does. */
+/** Returns the protocol of a step, judged by its keys. Returns null for a step that sends nothing, such as a pause. */
 export function definitionOf(step: Written): ProtocolDefinition | null {
   const name = NAMES.findLast((each) => ROWS[each].keys.some((key) => Object.hasOwn(step, key)));
   if (name === undefined) return null;
@@ -121,7 +121,7 @@ export function protocolOfScheme(scheme: string): Protocol | undefined {
 
 /** Returns the protocols that a metric is restricted to. The list is empty for a metric that counts all steps. */
 export function protocolsFor(metric: string): Protocol[] {
-  // No protocol claims these, and asking would load them all.
+  // No protocol lists these metrics, so return early instead of loading every protocol to check.
   if (!Object.hasOwn(METRICS, metric) || /^(?:http_|data_|iteration|dropped_|pacing_|checks$)/.test(metric)) return [];
   return NAMES.filter((name) => PROTOCOLS[name].metrics.includes(metric as MetricName));
 }

@@ -79,12 +79,12 @@ const CONNECTION = struct(
   (input) => ("username" in input && !("password" in input) ? ["has a username but no password"] : []),
 );
 
-/** The path is a channel or a key. The query may set `command` and the keys of the connection. */
+/** Builds a scenario from a Redis URL. Its path is a channel or key. The query sets `command` or connection settings. */
 function scenarioOfUrl({ url, topic, username, password, ack, payload, subscribes }: UrlRequest): Written {
   if (subscribes) throw usageError("--subscribers does not apply to Redis", "Leave it out.");
   if (ack !== undefined)
     throw usageError("--ack does not apply to Redis", "Leave it out; a command waits for its reply.");
-  // Other Redis clients take a number in this place for the database.
+  // Reject a numeric path, because other Redis clients read it as the database number.
   if (/^\d*$/.test(topic))
     throw usageError(
       "the URL names no channel or key",
@@ -113,7 +113,7 @@ export const REDIS: ProtocolDefinition<MessageStep<"redis">> = {
   schema: COMMAND,
   defaultName(step) {
     const [name = "", first = ""] = wordsOf(step["redis"]);
-    // The argument of AUTH may be a password, and that of EVAL is a whole script.
+    // Leave the argument out of the step's name for AUTH, where it may be a password, and EVAL, where it is a script.
     return [/^(?:AUTH|EVAL(?:_RO)?)$/i.test(name) ? name.toUpperCase() : `${name.toUpperCase()} ${first}`.trim()];
   },
   templates: (step) => templatesAt(step, ["redis", "value"]),

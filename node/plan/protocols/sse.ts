@@ -118,7 +118,7 @@ export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
   },
 };
 
-/** The defaults of a plan often accept only JSON, or compression, which would hold events back. */
+/** Drops `accept-encoding`, since compression delays events, and fixes `accept`, which defaults often set to JSON. */
 function forStream(written: Readonly<Record<string, string>>, { readsLines }: SseSettings): Record<string, string> {
   const isKept = ([name, value]: [string, string]): boolean =>
     name.toLowerCase() === "accept"

@@ -19,12 +19,12 @@ export function withTextBody(step: RequestStep, { form }: Written): RequestStep 
   return charset !== null || repeats ? { ...step, textBody: { hasFields, charset } } : step;
 }
 
-/** Returns null if UTF-8 gives the right bytes, or if the character set is unknown, of which a warning tells. */
+/** Returns null if UTF-8 gives the right bytes, or if the character set is unknown, which gets a warning elsewhere. */
 function charsetToWrite(step: RequestStep, hasFields: boolean): string | null {
   const label = declaredCharsetOf(step);
   const encoding = label === null ? null : encodingOf(label);
   if (encoding === null) return null;
-  // Browsers send forms as UTF-8 in place of a character set that is not based on ASCII.
+  // Like browsers, send a form as UTF-8 if the declared character set is not ASCII-compatible, such as UTF-16.
   if (/^(?:utf|ucs)/i.test(encoding)) return step.bodyFormat === "form" ? null : encoding;
   return (hasFields ? /\{\{|%[89A-F]/ : /\{\{|\P{ASCII}/u).test(step.body!) ? encoding : null;
 }

@@ -27,12 +27,12 @@ import type { UrlRequest, Written } from "./protocol.ts";
 import { SIZE } from "./size.ts";
 
 export type WsSettings = {
-  /** The steps of a VU that have the same name here share a connection. */
+  /** Identifies the connection. A VU's steps with the same value share one connection. */
   readonly connection: string;
   readonly keep: "iteration" | "vu";
   readonly subprotocols: readonly string[];
   readonly compresses: boolean;
-  /** Without keys of its own for the handshake, a step that reconnects repeats the previous one. */
+  /** True if the step has handshake keys, such as `headers`. Otherwise a reconnect repeats the previous handshake. */
   readonly hasHandshake: boolean;
   readonly sends: boolean;
   /** The step waits for this many matching messages. */
@@ -49,7 +49,7 @@ function readHandshakeHeader(input: unknown): Read<unknown> {
   return bad(`is set by the generator itself; leave ${String(input)} out`);
 }
 
-/** RFC 6455, 7.4 reserves the other codes. */
+/** Accepts only the close codes that a client may send. RFC 6455, 7.4 reserves the rest. */
 function readCloseCode(input: unknown): Read<unknown> {
   if (input === true || (typeof input === "number" && /^(?:100[0-37-9]|101[0-4]|[34]\d{3})$/.test(String(input))))
     return good(input);
@@ -223,7 +223,7 @@ function scenarioOfUrl({ url, username, password = "", ack = "none", payload, su
   }
   const { size, message, bodyFile } = payload;
   const step = {
-    // The URL parser has percent-encoded the braces and blanks of templates.
+    // Decode each `{{ … }}`, because the URL parser has percent-encoded its braces and blanks.
     ws: (url.pathname + url.search).replace(/(?:%7B%7B|\{\{).*?(?:%7D%7D|\}\})/g, (each) => unescape(each)),
     keep: "vu",
     ...(username !== undefined && { auth: { basic: { username, password } } }),

@@ -51,7 +51,7 @@ export class RateCurve {
     this.total = Math.max(0, Math.ceil(before - ROUNDING));
     this.#random = poisson === undefined ? null : new PoissonPositions(poisson);
     if (this.#random === null) return;
-    // A scaled curve ends in the middle of a block of random arrivals.
+    // Correct the total, because a scaled curve may end in the middle of a block of Poisson arrivals.
     while (this.total > 0 && this.#random.of(this.total - 1) >= before) this.total--;
     while (this.#random.of(this.total) < before - ROUNDING) this.total++;
   }

@@ -1,4 +1,4 @@
-// Finds what a plan's logins at brokers are made of, so that an identity is unique in the run and stays with its VU.
+// Finds the variables in a plan's broker logins, so that each identity is unique in the run and stays with its VU.
 
 import { requestsIn } from "../steps.ts";
 import { identityTemplates } from "../syntax/identity.ts";
@@ -6,7 +6,7 @@ import type { DataTable, MessageSettings, Plan, Scenario } from "../types.ts";
 
 const LOGIN_KEYS = ["clientId", "username", "password", "token"];
 
-/** The result is kept, because it is needed for every variable of every template. */
+/** Returns a scenario's distinct broker logins. Cached, because it is needed for every variable of every template. */
 function messagesOf(scenario: Scenario): readonly MessageSettings[] {
   if (!messages.has(scenario)) {
     const steps = requestsIn([...(scenario.vuSetup ?? []), ...scenario.flow]);
@@ -25,12 +25,15 @@ function usesName(template: string, name: string): boolean {
   );
 }
 
-/** Returns true if a scenario logs in with a table that would otherwise give every iteration another row. */
+/** Returns true if a scenario's login uses a table whose `order` normally gives each iteration a different row. */
 export function logsInWith(scenario: Scenario, table: DataTable): boolean {
   return table.order !== "unique" && table.order !== "per-vu" && isInLogin(scenario, table);
 }
 
-/** Returns true if such a table has the client certificate of the connections that a scenario's VUs keep open. */
+/**
+ * Returns true if a scenario's persistent connections take their client certificate from a table whose `order` normally
+ * gives each iteration a different row.
+ */
 export function connectsWith({ tls }: Plan, scenario: Scenario, { order, fields }: DataTable): boolean {
   if (order === "unique" || order === "per-vu" || messagesOf(scenario).length === 0) return false;
   return identityTemplates(tls).some(({ variables }) => variables.some((name) => fields.includes(name)));

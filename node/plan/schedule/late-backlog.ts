@@ -1,5 +1,6 @@
-// Keeps the arrivals that their owner reached too late, and says when each may be made up. Load threads and the
-// simulator both use it. docs/internals/decisions/0003-late-arrivals.md explains why no second gets too many.
+// Queues the arrivals that a load thread (the owner) reached too late, and decides when each may be made up, that is,
+// started late. The simulator uses it too. docs/internals/decisions/0003-late-arrivals.md explains why no second gets
+// too many.
 
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
@@ -9,37 +10,37 @@ import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts
 import { CIRCLE } from "./stripe.ts";
 
 /**
- * This is the default of `lateLimit`. At most this much of the schedule starts on top of what is due, so no second
- * exceeds 1 + 50/1000 = 1.05 times the rate. A larger value breaks that guarantee.
+ * The default of `lateLimit`. An arrival up to this late starts at once, so no second exceeds 1 + 50/1000 = 1.05 times
+ * the rate. A larger value breaks that guarantee.
  */
 export const LATE_LIMIT_MS = 50;
 /**
- * After a stall beyond the limit, the limit is this much lower for the arrivals of that stall. They start together and
- * need new connections, which delays them further. With 0, the target could count more than 1.05 times the rate.
+ * After a stall longer than `lateLimit`, the limit is lowered by this margin for the stall's arrivals. They start
+ * together and need new connections, which delays them further. With 0, the target could see over 1.05 times the rate.
  */
 const STALL_MARGIN_MS = 25;
-/** Late arrivals are made up at this fraction of the rate. The rest of the 5 % is for timers and the network. */
+/** Late arrivals are made up at 4 % of the rate. The rest of the 5 % tolerance is left for timers and the network. */
 const MAKE_UP_FRACTION = 0.04;
-/** Timers make every start up to this late. If such starts slowed the making up, it would never reach its rate. */
+/** Delays up to this long are normal timer error. Counting them would keep the make-up rate below its target. */
 const TIMER_ERROR_MS = 2;
-/** A slot that was missed by more than this is skipped. With a larger value, slots would add to the burst after a stall. */
+/** A make-up slot that was missed by more than this is skipped, or missed slots would add to the burst after a stall. */
 const MAX_SLOT_DELAY_MS = 20;
 /**
- * The backlog holds this many seconds of its owner's arrivals, within the two bounds below. Each second takes 25 s to
+ * The backlog holds this many seconds of arrivals, between `MIN_BACKLOG` and `MAX_BACKLOG`. Each second takes 25 s to
  * make up, so a larger value lets a generator fall further behind unnoticed.
  */
 const BACKLOG_SECONDS = 2;
 const MIN_BACKLOG = 4;
 const MAX_BACKLOG = 200_000;
 /**
- * An arrival that has waited this long takes the place of the next one that is due. With less, more arrivals would be late
- * by less. With more, fewer would be late by more.
+ * An arrival that has waited this long swaps places with the next arrival that is due. A lower value makes many
+ * arrivals slightly late, and a higher value makes a few arrivals very late.
  */
 const EXCHANGE_AFTER_MS = 1000;
-/** Delays are remembered in periods of this length, for at least a second. */
+/** The longest delay is recorded for each period of `PERIOD_MS`, and `PERIODS` of them cover at least a second. */
 const PERIOD_MS = 250;
 const PERIODS = 1000 / PERIOD_MS + 1;
-/** Below this rate, 5 % of a second's arrivals are less than one. */
+/** Below this rate, the 5 % tolerance is less than one arrival per second. */
 const LOW_RATE = 1000 / LATE_LIMIT_MS;
 
 /** All times are swarm times. */
@@ -52,7 +53,7 @@ export interface BacklogSchedule {
   /** The scenario ends at `endMs`, and its iterations are interrupted at `hardEndMs`. */
   readonly endMs: number;
   readonly hardEndMs: number;
-  /** The scenario's own `gracefulStop`, which a leave does not shorten. */
+  /** The scenario's `gracefulStop` as planned. It is not shortened when the agent leaves. */
   readonly gracefulStopMs: number;
   /** The field is absent if no arrival can move to another owner. */
   readonly late?: LateOrders | undefined;
@@ -69,9 +70,9 @@ export class LateBacklog {
   readonly #limitMs: number;
   #arrivals: Waiting[] = [];
   #first = 0;
-  /** The slots are the instants at which this owner may make up an arrival. They are computed when first needed. */
+  /** The make-up slots: the instants at which this owner may start a late arrival. Computed when first needed. */
   #slots: OwnArrivals | null = null;
-  /** The fraction of a slot that has been saved up while only some slots may be used. */
+  /** While recent delays allow only a fraction of the slots, each slot adds that fraction. A start costs 1. */
   #credit = 0;
   /** The arrivals that were due before this time belong to a stall that exceeded the limit. */
   #stalledUntilMs = Number.NEGATIVE_INFINITY;
@@ -94,8 +95,8 @@ export class LateBacklog {
   }
 
   /**
-   * What is left at this time is not made up. After a stop or a leave that is the end itself. Otherwise half of the
-   * graceful stop is kept for the last iterations to finish.
+   * The time after which no arrival is made up. If the run is stopped or the agent leaves, it is `endMs`. Otherwise it
+   * is halfway through the graceful stop, which leaves the other half for the last iterations to finish.
    */
   get deadlineMs(): number {
     const { startMs, endMs, hardEndMs } = this.#schedule;
@@ -109,7 +110,7 @@ export class LateBacklog {
     return Math.max(endMs, Math.min(late?.expectsUntilMs ?? endMs, this.deadlineMs));
   }
 
-  /** Returns true if an arrival that this owner cannot make up should go to another one instead of being dropped. */
+  /** Returns true if an arrival that this owner cannot make up should move to another agent instead of being dropped. */
   mayMove(nowMs: number): boolean {
     const { startMs, gracefulStopMs, late } = this.#schedule;
     if (late === undefined) return false;
@@ -122,7 +123,7 @@ export class LateBacklog {
     this.#slots = null;
   }
 
-  /** Returns true if an arrival may no longer start at once. */
+  /** Returns true if an arrival is too late to start at once, and must go into the backlog. */
   isLate(atMs: number, nowMs: number): boolean {
     if (nowMs - atMs <= this.#limitMs) return atMs < this.#stalledUntilMs;
     this.#stalledUntilMs = nowMs - Math.max(this.#limitMs - STALL_MARGIN_MS, this.#limitMs / 2);
@@ -131,8 +132,8 @@ export class LateBacklog {
   }
 
   /**
-   * Notes that a start or a timer of the owner came late. Overdue arrivals then start together, here or on other owners
-   * of the same machine. They use a part of the 5 % in the second that follows, which the slots must leave to them.
+   * Records that a start or a timer was late. The overdue arrivals then start in a burst, here or in other threads of
+   * the machine. That burst uses part of the next second's 5 % tolerance, so fewer make-up slots may be used.
    */
   onDelay(nowMs: number, lateMs: number): void {
     if (lateMs <= TIMER_ERROR_MS) return;
@@ -142,7 +143,7 @@ export class LateBacklog {
     peak.period = period;
   }
 
-  /** Returns false if the arrival cannot be kept. */
+  /** Queues a late arrival. Returns false if the backlog is full or the deadline has passed. */
   add(arrival: Arrival, nowMs: number): boolean {
     const { segments, startMs } = this.#schedule;
     const perSecond = (this.#curve.rateAt(arrival.atMs - startMs) * stripeAt(segments, arrival.atMs).width) / CIRCLE;
@@ -151,8 +152,8 @@ export class LateBacklog {
   }
 
   /**
-   * Takes over arrival `k` from another owner, and returns when it was due and whether it could be kept. It had room in
-   * that owner's backlog, whose share comes here too, so it has room here.
+   * Takes over arrival `k` from another owner, and returns when it was due and whether it was queued. Only
+   * `MAX_BACKLOG` limits it, because it fitted into the other owner's backlog, whose share of the load moves here too.
    */
   adopt(k: number, nowMs: number): { readonly atMs: number; readonly isKept: boolean } {
     const atMs = Math.min(nowMs, this.#schedule.startMs + this.#curve.timeOfMs(k));
@@ -195,13 +196,13 @@ export class LateBacklog {
   }
 
   /**
-   * Arrival `k` is about to start on time. Returns an arrival that has waited long and should start instead, or null. `k`
-   * then waits in its place, so the target gets the same load, and no arrival waits until the whole backlog has drained.
+   * Call this when arrival `k` is about to start on time. Returns a long-waiting arrival to start instead, or null. `k`
+   * is then queued, so the target gets the same load and no arrival waits for the whole backlog to drain.
    */
   exchange(k: number, atMs: number): Arrival | null {
     const { oldest } = this;
     if (oldest === undefined || atMs - oldest.atMs < EXCHANGE_AFTER_MS) return null;
-    // An arrival of another connection might find that connection busy.
+    // Swap only arrivals of the same connection, because another connection might be busy.
     if ((k - oldest.k) % (this.#schedule.executor.connections ?? 1) !== 0) return null;
     this.#arrivals.push({ k, atMs, wasExchanged: true });
     return this.shift();
@@ -226,8 +227,8 @@ export class LateBacklog {
   }
 
   /**
-   * At a low rate the slots are many seconds apart. A second may hold 1.05 times the rate rounded up, though, and an
-   * arrival that stays within that need not wait. At one per second, it may be a whole second late.
+   * Returns true if the oldest arrival may start without a slot. At low rates slots are many seconds apart, but a
+   * second may hold 1.05 times the rate, rounded up. At one arrival per second, that allows a delay of a whole second.
    */
   #fitsAtOnce(nowMs: number): boolean {
     const { atMs, wasExchanged } = this.oldest!;
@@ -244,8 +245,8 @@ export class LateBacklog {
   }
 
   /**
-   * The slots are a second schedule for the whole swarm, which is divided by the same stripes as the arrivals. After the
-   * end it has the scenario's mean rate, because a ramp may end at 0.
+   * Returns this owner's make-up slots. They form a second swarm-wide schedule, divided by the same stripes as the
+   * arrivals. After the scenario's end, slots come at the scenario's mean rate, because a ramp may end at 0.
    */
   #slotsFrom(nowMs: number): OwnArrivals {
     if (this.#slots !== null) return this.#slots;

@@ -1,7 +1,7 @@
-// Describes late arrivals as ranges, so that they move between agents as fixed iterations do (core/handover).
+// Represents late arrivals as ranges, so that they can move between agents like fixed iterations (core/handover).
 //
-// Each scenario has a pool of arrivals, whose index follows those of `poolsOf`. No table holds such a pool: an engine
-// gives back single arrivals that it cannot make up, and puts those that it gets into a backlog.
+// Each scenario has a pool of arrivals, numbered after the pools of `poolsOf`. These pools have no `RangeTable`: an
+// engine releases single arrivals that it cannot make up, and puts the arrivals that it receives into a backlog.
 
 import type { Plan } from "../types.ts";
 import { MAX_SCRIPT_NUMBER, type Pool, poolsOf, type Range } from "./pools.ts";
@@ -33,7 +33,7 @@ export function arrivalOfRange(plan: Plan, { pool, vu, from }: Range): LateArriv
   return { scenario, k: vu + vusOf(plan, scenario) * from };
 }
 
-/** With `connections` an arrival must go to the owner of its connection. Otherwise each one counts as a VU of its own. */
+/** With `connections`, each connection is a VU, so an arrival goes to its owner. Otherwise each arrival is its own VU. */
 function vusOf(plan: Plan, scenario: number): number {
   const { executor } = plan.scenarios[scenario]!;
   return ("curve" in executor ? executor.connections : undefined) ?? MAX_SCRIPT_NUMBER;

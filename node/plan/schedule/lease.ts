@@ -8,9 +8,7 @@ export interface Lease {
   /** The latest gap lies between `lapsedAtMs` and `renewedAtMs`. The agent sent nothing in it. */
   readonly lapsedAtMs: number;
   readonly renewedAtMs: number;
-  /**
-   * When the lease was renewed, no other agent could have taken over what this agent's segments gave it since this time.
-   */
+  /** At the last renewal it was known that no other agent could have taken over this agent's share since this time. */
   readonly shareKeptSinceMs: number;
 }
 
@@ -23,14 +21,14 @@ export const UNBOUNDED: Lease = {
   shareKeptSinceMs: Number.POSITIVE_INFINITY,
 };
 
-/** Returns the end of that part of the latest gap in which other agents may have owned this agent's share. */
+/** Returns the time from which this agent certainly owned its share again after the latest gap in its lease. */
 export function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
   return Math.min(renewedAtMs, shareKeptSinceMs);
 }
 
 /**
- * The arrivals of a gap up to this length are made up if they were still this agent's. Together with the second for which
- * a lease outlasts a stall, a larger value would overflow the backlog of late arrivals.
+ * If the lease lapses for at most this long, the gap's arrivals are made up, provided that no other agent took them. A
+ * stall can last a second longer than its gap, so a larger value would overflow the backlog of late arrivals.
  */
 const MAX_KEPT_GAP_MS = 1000;
 
@@ -39,7 +37,7 @@ export function awaitsRenewal({ untilMs }: Lease, nowMs: number): boolean {
   return nowMs - untilMs <= MAX_KEPT_GAP_MS;
 }
 
-/** Returns the end of that part of the latest gap whose arrivals this agent must skip. */
+/** Returns the time until which this agent must skip the arrivals of the latest gap in its lease. */
 export function skippedUntilMs(lease: Lease): number {
   return lease.renewedAtMs - lease.lapsedAtMs <= MAX_KEPT_GAP_MS ? ownedAgainFromMs(lease) : lease.renewedAtMs;
 }

@@ -36,7 +36,7 @@ function loadOf(executor: Executor): string {
     case "constant-vus":
       return `${executor.vus} virtual users ${time}`;
     case "ramping-vus": {
-      // Locust's users ramp in steps, and its shapes may have thousands of stages.
+      // Show only the peak for Locust's stepped ramps, because a load shape may have thousands of stages.
       const ramps = executor.stages.filter(({ steps }) => steps !== undefined).map(({ target }) => target);
       if (ramps.length > 0) return `${ramps.length > 1 ? "up to " : ""}${Math.max(...ramps)} virtual users ${time}`;
       if (executor.startVUs === 0 && executor.stages.length === 1 && executor.stages[0]!.target === 0)

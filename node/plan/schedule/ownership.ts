@@ -1,5 +1,5 @@
 // Remembers which stripe one load thread owned at each past instant of a scenario. No two threads of a swarm own the
-// same position at the same instant, so whatever belongs to a position and an instant can be divided without messages.
+// same position at the same instant, so work that is tied to a position and an instant is divided without messages.
 
 import { type Lease, ownedAgainFromMs } from "./lease.ts";
 import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
@@ -10,7 +10,7 @@ const NOTHING: Stripe = { low: 0, width: 0 };
 export interface OwnershipOptions {
   /** The swarm time at which the scenario starts. */
   readonly startMs: number;
-  /** What was owned before this swarm time may have been used by a thread that this one replaces. */
+  /** The thread owns nothing before this swarm time, because a thread that it replaces may have done that work. */
   readonly fromMs: number;
   readonly segments: readonly Segment[];
   readonly lease: () => Lease;
@@ -36,7 +36,7 @@ export class Ownership {
     this.#segments = mergeSegments(this.#segments, segments);
   }
 
-  /** Notes a lapse of the lease, and returns when the lease ends. It must be called often, since a lease has no history. */
+  /** Records any new gap in the lease and returns the lease's end. Call it often: a lease knows only its latest gap. */
   followLease(): number {
     const lease = this.#lease();
     const { generation, lapsedAtMs, untilMs } = lease;
@@ -57,7 +57,7 @@ export class Ownership {
   /** Returns every stripe that the thread owned from one past instant until just before another. */
   stripesBetween(fromMs: number, toMs: number): Stripe[] {
     this.followLease();
-    // The segments of an agent that has joined late may not reach back that far.
+    // An agent that joined late may have no segments as early as `fromMs`.
     if (fromMs < (this.#segments[0]?.fromMs ?? fromMs)) return [NOTHING];
     let period = this.periodAt(fromMs);
     const stripes = [period.stripe];
@@ -68,7 +68,7 @@ export class Ownership {
     return stripes;
   }
 
-  /** Returns the stripe at a past instant up to which the lease was followed, and when it may change next. */
+  /** Returns the stripe at `atMs` and when it may next change. `followLease` must have been called since `atMs`. */
   periodAt(atMs: number): { readonly stripe: Stripe; readonly untilMs: number } {
     let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
     for (const { fromMs, toMs } of this.#gaps) {

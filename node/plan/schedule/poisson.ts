@@ -1,9 +1,9 @@
-// Spreads arrivals at random intervals, in the same way on every agent. Given their number, the arrivals of a Poisson
-// process are uniformly distributed, so each block of arrivals gets sorted pseudo-random positions.
+// Spreads arrivals at random intervals, identically on every agent. A fixed number of Poisson arrivals is uniformly
+// distributed, so each block of arrivals gets sorted pseudo-random positions.
 
 import type { ArrivalRateExecutor } from "../types.ts";
 
-/** The count is exact again after this many arrivals. A larger block takes longer to sort. */
+/** Arrivals are randomised in blocks of this size, so the count is exact after each block. Larger blocks sort slower. */
 const BLOCK = 1024;
 
 export class PoissonPositions {
@@ -23,7 +23,7 @@ export class PoissonPositions {
     if (range === undefined) return k;
     const first = (this.#first = k - ((k - Math.ceil(range[0])) % BLOCK));
     const width = Math.min(BLOCK, range[1] - first);
-    // The count of a stage may exceed a whole number by a rounding error, which must not add an arrival to it.
+    // Subtract 1e-6, so that a rounding error in a stage's count does not add an arrival.
     const length = Math.max(1, Math.ceil(width - 1e-6));
     this.#block = new Float64Array(length).map((_, i) => first + width * fractionOf(first + i)).sort();
     return this.#block[k - first] ?? range[1];

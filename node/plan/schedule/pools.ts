@@ -1,8 +1,8 @@
-// Names the sequences of numbers that a run hands out at most once each, and the ranges in which agents hold them.
+// Defines pools, the sequences of numbers that a run uses at most once each, and the ranges of them that agents hold.
 //
-// Number n of a pool belongs to VU n mod V, and is that VU's round floor(n / V). When its scenario starts, each load
-// thread gets all rounds of the VUs in its stripe, which needs no message. Later the rounds that are left follow their VU
-// from agent to agent (core/handover).
+// With V VUs, number n of a pool belongs to VU n mod V, and is that VU's round floor(n / V). When a scenario starts,
+// each load thread gets all rounds of the VUs in its stripe, without any message. If a VU later moves to another agent,
+// its remaining rounds move with it (core/handover).
 
 import type { Executor, Plan, Scenario } from "../types.ts";
 import { hasFixedIterations, iterationsDue } from "./iteration-shares.ts";
@@ -10,9 +10,9 @@ import { rowRangesOf } from "./row-ranges.ts";
 import { plannedVus } from "./vu-ids.ts";
 import { hasVuTime } from "./vu-time.ts";
 
-/** The ranges of a script's iteration numbers end at this one, which is more than any plan may have iterations. */
+/** The upper bound of a script's iteration numbers. It exceeds the iterations that any plan may have. */
 export const MAX_SCRIPT_NUMBER = 2 ** 40;
-/** Up to this many rows have no reserve. A lower value would make small tables trickle out over the whole scenario. */
+/** A `unique` table this small is divided in full at the start. Holding rows in reserve would hand them out too slowly. */
 const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
@@ -27,7 +27,7 @@ export interface Pool {
   readonly total: number;
   /** If this is false, the ranges never go to another agent. */
   readonly isMovable: boolean;
-  /** True if a VU logs in with a row of a `unique` table. It takes that row along, and moves only if its agent goes. */
+  /** True if each VU logs in with a row of a `unique` table. Such a VU keeps its row, and moves only if its agent goes. */
   readonly hasVuRows?: boolean;
 }
 
@@ -39,12 +39,12 @@ export interface Range {
   readonly to: number;
 }
 
-/** The engine applies the parts of an order in this sequence, and each order once. */
+/** An instruction from the core to the engine about ranges. Each is applied once, in the order of its fields. */
 export interface Order {
   readonly sequence: number;
-  /** The engine gives back whatever it has left of these VUs. */
+  /** The engine returns all remaining rounds of these VUs to the core. */
   readonly release: readonly Pick<Range, "pool" | "vu">[];
-  /** The engine gives back the next rounds of these VUs, as many as the range is long, and keeps the rest. */
+  /** For each range, the engine returns that many of the VU's next rounds to the core, and keeps the rest. */
   readonly lend?: readonly Range[];
   /** For each pool, the first round that may not begin. It is Infinity if there is no limit. */
   readonly limits: readonly number[];
@@ -55,18 +55,18 @@ export interface Order {
 export interface RangeOrders {
   /** The engine has not confirmed these orders yet. */
   readonly orders: readonly Order[];
-  /** True if the assignment ends because the agent leaves. What is left is then given back instead of dropped. */
+  /** True if the agent is leaving. The engine then returns its remaining rounds to the core instead of dropping them. */
   readonly handsOver: boolean;
   /** True if there are other members. An engine that has run out of iterations then stays open until the end. */
   readonly isInSwarm: boolean;
   readonly late?: LateOrders | undefined;
 }
 
-/** Tells the backlogs of late arrivals who leaves. */
+/** Tells the backlogs of late arrivals whether this agent or another agent is leaving. */
 export interface LateOrders {
-  /** True if this agent leaves, and gives back the arrivals that it has not made up by then. */
+  /** True if this agent is leaving. It then hands over the late arrivals that it has not made up. */
   readonly handsOver: boolean;
-  /** An agent that leaves may send arrivals until this swarm time, so the scenario must not be over before. */
+  /** A leaving agent may hand over late arrivals until this swarm time, so the scenario must stay open until then. */
   readonly expectsUntilMs: number;
 }
 
@@ -75,9 +75,9 @@ export interface RangeReport {
   /** The sequence of the last order that was applied. */
   readonly applied: number;
   readonly held: readonly Range[];
-  /** These VUs have used up their own shared iterations, and take those of the agent's other VUs. Their ranges are empty. */
+  /** VUs that have used up their own shared iterations and now take from the agent's other VUs. The ranges are empty. */
   readonly usedUp?: readonly Range[];
-  /** Each range is listed here once, after which the engine knows nothing of it. */
+  /** The ranges that the engine returns to the core. Each is reported once, and the engine then forgets it. */
   readonly released: readonly Range[];
   /** For each pool, whether a thread has run into its limit or has no numbers left. */
   readonly isLimited: readonly boolean[];
@@ -119,7 +119,7 @@ function poolsOfScenario(plan: Plan, { executor, exec, vuTables = [] }: Scenario
   });
 }
 
-/** Returns how many of a scenario's `unique` rows are divided at its start. The others are the reserve. */
+/** Returns how many of a scenario's `unique` rows are divided at its start. The remaining rows are kept in reserve. */
 export function firstRowCount(count: number, executor: Executor): number {
   const hasReserve = count > MAX_ROWS_WITHOUT_RESERVE && !hasFixedIterations(executor);
   return hasReserve ? Math.min(count, Math.max(plannedVus(executor), Math.ceil(count / 2))) : count;

@@ -1,4 +1,4 @@
-// Holds the ranges that one agent has of one pool, in memory that its threads share and that outlives a crashed thread.
+// Stores one agent's ranges of one pool in shared memory, which survives the crash of a thread.
 //
 // Load threads take numbers while the main thread adds and releases ranges. Each VU's next round changes only by an
 // atomic operation, so a round is either taken or released, and never both.
@@ -7,14 +7,14 @@ import type { Pool, Range, RangeOrders } from "./pools.ts";
 import type { Stripe } from "./stripe.ts";
 import { BY_NUMBER } from "./vu-placement.ts";
 
-/** `take` returns these if no round is left, or if those that are left lie beyond the limit. */
+/** `take` returns `NONE_LEFT` if no round is left, and `LIMITED` if all remaining rounds are beyond the limit. */
 export const NONE_LEFT = -1;
 export const LIMITED = -2;
 
-/** This is the next round of a VU that is not held. It also stands for the absence of a limit. */
+/** A sentinel. As a VU's next round it means that the VU is not held, and as the limit it means no limit. */
 const CLOSED = 2n ** 62n;
 
-/** `VERSION` rises whenever a range is added or released. One flag for each thread follows these words. */
+/** Indexes into `#words`. `VERSION` rises when a range is added or released. `DEALT` starts one flag per thread. */
 const VERSION = 0;
 const CURSOR = 1;
 const IS_LIMITED = 2;
@@ -36,7 +36,7 @@ export class RangeTable {
   /** For each VU, the index of the thread that runs it plus 1, or 0 if the agent does not hold it. */
   readonly #holders: Int32Array;
   readonly #words: Int32Array;
-  /** These are the VUs that were held at `#version`, and those of them that may have rounds left. */
+  /** `#held` caches the VUs that were held at `#version`. `#open` is the subset that may have rounds left. */
   #held: readonly number[] = [];
   #open: number[] = [];
   #version = 0;
@@ -75,7 +75,7 @@ export class RangeTable {
     Atomics.store(this.#words, IS_IN_SWARM, Number(isInSwarm));
   }
 
-  /** No round from `round` on begins. A thread that is taking a number right now may still take one more. */
+  /** Forbids starting `round` and later rounds. A thread that is taking a number right now may still take one more. */
   setLimit(round: number): void {
     const limit = round === Number.POSITIVE_INFINITY ? CLOSED : BigInt(round);
     if (Atomics.exchange(this.#limit, 0, limit) !== limit) Atomics.store(this.#words, IS_LIMITED, 0);
@@ -85,14 +85,14 @@ export class RangeTable {
     return Atomics.load(this.#words, DEALT + thread) === 1;
   }
 
-  /** Gives a thread all rounds of the VUs in its stripe at the scenario's start, unless it has had them before. */
+  /** Gives a thread all rounds of the VUs in its stripe at the scenario's start. Later calls for it do nothing. */
   deal(thread: number, stripe: Stripe, placement = BY_NUMBER): void {
     if (Atomics.exchange(this.#words, DEALT + thread, 1) === 1) return;
     const { vus, total } = this.pool;
     for (const vu of placement.between(stripe, 0, vus))
       this.#store(vu, 0, Math.max(0, Math.ceil((total - vu) / vus)), thread);
     Atomics.add(this.#words, VERSION, 1);
-    // A crash loses all of the iterations until the core has heard of them and has told its backup.
+    // Report at once, because a crash loses these iterations until the core has told the backup agent about them.
     if (this.pool.kind === "iterations" && this.isInSwarm) this.#onLimited();
   }
 
@@ -105,14 +105,14 @@ export class RangeTable {
     return true;
   }
 
-  /** Removes the next `count` rounds of a VU that has more than those, and returns them or null. */
+  /** Removes and returns a VU's next `count` rounds. Returns null unless more than `count` rounds would remain. */
   lend(vu: number, count: number): Pick<Range, "from" | "to"> | null {
     if (this.left(vu) <= 2 * count) return null;
     const from = Number(Atomics.add(this.#next, vu, BigInt(count)));
     return { from, to: from + count };
   }
 
-  /** Tells the core that a thread needs rounds. Only the first thread does, until the limit or the ranges change. */
+  /** Tells the core that a thread needs more rounds. Further calls do nothing until the limit or the ranges change. */
   askForMore(): void {
     if (Atomics.exchange(this.#words, IS_LIMITED, 1) === 0) this.#onLimited();
   }
@@ -127,8 +127,8 @@ export class RangeTable {
   }
 
   /**
-   * Removes a VU at the end of its scenario, and returns the number of rounds to count as dropped. If the agent had no lease
-   * by then, its backup may have taken over those beyond the limit.
+   * Removes a VU at the end of its scenario, and returns the number of rounds to count as dropped. Without a lease,
+   * rounds beyond the limit are not counted, because the backup agent may have taken them over.
    */
   drop(vu: number, hadLease: boolean): number {
     const rounds = this.left(vu) > 0 ? this.release(vu) : null;
@@ -174,7 +174,7 @@ export class RangeTable {
     return number === LIMITED ? this.#limited() : number;
   }
 
-  /** Returns the next number of the VU whose turn it is, so that the numbers count up, or NONE_LEFT or LIMITED. */
+  /** Returns a number, NONE_LEFT or LIMITED. It takes from the VUs in turn, so that the numbers count up. */
   take(): number {
     this.vus();
     const open = this.#open;
@@ -208,7 +208,7 @@ export class RangeTable {
     return LIMITED;
   }
 
-  /** The VU is closed while its end changes, or a thread could combine the old round with the new end. */
+  /** Set the next round to `CLOSED` while the end changes, or a thread could combine the old round with the new end. */
   #store(vu: number, from: number, to: number, thread: number): void {
     Atomics.store(this.#next, vu, CLOSED);
     Atomics.store(this.#to, vu, BigInt(to));

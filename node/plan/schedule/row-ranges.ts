@@ -16,14 +16,14 @@ export interface RowRange {
 }
 
 /**
- * A scenario whose number of iterations is unknown gets this many times the spare rows of one that needs more only if
- * it is scaled or its VUs move.
+ * The weight for spare rows of a scenario with an unknown number of iterations. A scenario that needs spare rows only
+ * if it is scaled or its VUs move has the weight 1.
  */
 const OPEN_ENDED_WEIGHT = 4;
 
 /**
- * Returns the rows of each scenario, or null for one that does not read the table. Each first gets what it is known to
- * need, or the same fraction of that if there are too few rows. The rest goes to those that may need more.
+ * Returns each scenario's rows, or null if it does not read the table. Each scenario first gets the rows that it is
+ * known to need, reduced in proportion if there are too few. The spare rows go to scenarios that may need more.
  */
 export function rowRangesOf(plan: Plan, table: string): (RowRange | null)[] {
   const { rows, rowCount = rows.length } = plan.data[table]!;

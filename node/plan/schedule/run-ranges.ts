@@ -15,12 +15,12 @@ export class RunRanges {
   #applied: number;
   #limits: readonly number[] = [];
   #released: Range[] = [];
-  /** The threads get added ranges in turn. */
+  /** Counts the added ranges, to assign them to the threads in round-robin order. */
   #added = 0;
   /** These late arrivals have come from the core, and no backlog has them yet. */
   readonly #late: Range[] = [];
 
-  /** The orders up to `applied` are skipped, because an earlier process may have applied them. */
+  /** Orders with a sequence number up to `applied` are skipped, because an earlier process may have applied them. */
   constructor(plan: Plan, threads: number, applied = 0) {
     const pools = poolsOf(plan);
     this.memories = pools.map((pool) => allocateRanges(pool, threads));
@@ -32,7 +32,7 @@ export class RunRanges {
     this.#applied = applied;
   }
 
-  /** Returns true if the core waits for a report. It does not after an order that only raises limits. */
+  /** Applies new orders, and returns true if the core expects a report. An order that only raises limits needs none. */
   apply(ranges: RangeOrders): boolean {
     for (const table of this.tables) table.follow(ranges);
     let isAwaited = false;
@@ -82,7 +82,7 @@ export class RunRanges {
     );
   }
 
-  /** The last report of a run gives back all that is left. */
+  /** Reports the ranges to the core. The last report of a run, with the state "done", releases all remaining rounds. */
   report(state: "busy" | "idle" | "done"): RangeReport {
     const held: Range[] = [];
     const usedUp: Range[] = [];

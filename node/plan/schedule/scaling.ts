@@ -9,11 +9,11 @@ import { plannedVus } from "./vu-ids.ts";
 export interface Factor {
   readonly fromMs: number;
   readonly factor: number;
-  /** The scenarios that a ramp names follow it instead of their stages and of the factor. */
+  /** The scenarios named in `ramp` follow the ramp, and ignore their stages and `factor`. */
   readonly ramp?: Ramp;
 }
 
-/** Each scenario goes from its number of VUs in `from` to that in `to`, and holds it. Together they move at `spawnRate`. */
+/** Each scenario ramps from its VU count in `from` to that in `to`, and stays there. `spawnRate` is for all together. */
 export interface Ramp {
   readonly scenarios: readonly string[];
   readonly from: readonly number[];
@@ -22,7 +22,7 @@ export interface Ramp {
   readonly spawnRate: number;
 }
 
-/** A ramp names at most this many scenarios, because each of a run's scaling steps travels with the run. */
+/** The maximum number of scenarios in a ramp. It is limited because agents send all of a run's scaling steps. */
 export const MAX_RAMPED_SCENARIOS = 100;
 
 /**
@@ -31,7 +31,7 @@ export const MAX_RAMPED_SCENARIOS = 100;
  */
 export const MAX_FACTORS = 200;
 export const MAX_FACTOR = 1000;
-/** These bounds on the VUs per second keep the length of a ramp a whole number of milliseconds that is not 0. */
+/** Bounds on the VUs started per second. They keep a ramp's length a positive whole number of milliseconds. */
 export const SPAWN_RATES = { min: 0.001, max: 1_000_000 } as const;
 
 export function factorAt(factors: readonly Factor[], elapsedMs: number): number {
@@ -39,8 +39,8 @@ export function factorAt(factors: readonly Factor[], elapsedMs: number): number 
 }
 
 /**
- * Returns a run's factors, which are sorted by time, as one scenario sees them. Their times count from its start, and a
- * ramp has only its own VUs and its part of the spawn rate.
+ * Converts a run's factors, sorted by time, for one scenario. Times become relative to the scenario's start, and a ramp
+ * keeps only this scenario's VUs and its part of the spawn rate.
  */
 export function factorsOf({ name, startTimeMs }: Scenario, factors: readonly Factor[] = []): readonly Factor[] {
   return factors.map(({ fromMs, factor, ramp }) => {
@@ -80,9 +80,9 @@ export function whyNotScaled({ scenarios, hasFixedLoad }: Plan, factor: number):
 }
 
 /**
- * Returns the factor that brings a run to a number of VUs or of iterations per second, or the reason why there is
- * none. The level is that of all scenarios that are running at `sinceStartMs`. A scenario that is ramping counts with
- * the target of its stage, so it keeps ramping and arrives at the level.
+ * Returns the factor that brings a run to `level` (VUs or iterations per second), or the reason why it cannot. `level`
+ * is the total of the scenarios running at `sinceStartMs`. A ramping scenario is counted at its stage's target, so it
+ * keeps ramping and reaches the level at the end of the stage.
  */
 export function factorFor(
   plan: Plan,
@@ -108,8 +108,8 @@ export function factorFor(
 }
 
 /**
- * Divides `vus` among the scenarios that are running at `sinceStartMs`, in proportion to their peaks. The factor is the
- * multiple of those peaks, which limits apply to. Returns the reason if the run cannot be set to a number of VUs.
+ * Divides `vus` among the scenarios that are running at `sinceStartMs`, in proportion to their peak VUs. `factor` is
+ * `vus` divided by the sum of the peaks, and is checked against the limits. Returns a reason if that is not possible.
  */
 export function rampTo(
   plan: Plan,
@@ -144,7 +144,7 @@ export function areRampsBounded({ scenarios }: Plan, factors: readonly Factor[])
   );
 }
 
-/** Returns the VUs or the rate that an executor's stage at `elapsedMs` leads to, or 0 if it is not running then. */
+/** Returns the target VUs or rate of the executor's stage at `elapsedMs`, or 0 if the executor is not running then. */
 function plannedLevel(executor: Executor, elapsedMs: number): number {
   if (elapsedMs < 0) return 0;
   if (executor.kind === "constant-vus") return elapsedMs < executor.durationMs ? executor.vus : 0;

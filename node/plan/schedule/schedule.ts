@@ -64,7 +64,7 @@ export function losesPositions(
   });
 }
 
-/** Returns segments in which the owner has only those positions that it also had `lagMs` earlier. */
+/** Returns segments in which the owner gains each new position `lagMs` later, but still loses positions on time. */
 export function withLaterGains(segments: readonly Segment[], lagMs: number): Segment[] {
   const delayed = segments.map(({ fromMs, stripe }) => ({ fromMs: fromMs + lagMs, stripe }));
   const instants = new Set([...segments, ...delayed].map(({ fromMs }) => fromMs).sort((a, b) => a - b));
@@ -100,7 +100,7 @@ export class OwnArrivals {
   #k = Number.POSITIVE_INFINITY;
   /** All arrivals with a lower number than this have been consumed or permanently skipped. */
   #passedK = 0;
-  /** The arrivals due before this swarm time stay skipped, even if another curve gives them other numbers. */
+  /** Arrivals due before this swarm time stay skipped, even if a new curve renumbers them. */
   #skippedUntilMs: number;
   #next: Arrival | null = null;
 
@@ -138,8 +138,8 @@ export class OwnArrivals {
   }
 
   /**
-   * Switches to new segments or a new curve for every arrival that has not been consumed, including those that are already
-   * due. The numbers never go back, even if a lower rate becomes known after it has begun.
+   * Applies new segments or a new curve to every arrival that has not been consumed, even if it is already due. Arrival
+   * numbers never go back, even if the agent learns of a lower rate after that rate has taken effect.
    */
   retarget(segments: readonly Segment[], curve = this.#curve): void {
     this.#segments = mergeSegments(this.#segments, segments);

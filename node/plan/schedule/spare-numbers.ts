@@ -1,13 +1,13 @@
-// Sets aside iteration numbers for a script's VUs whose ranges were lost together with every agent that knew them.
+// Reserves spare iteration numbers for script VUs whose ranges were lost along with every agent that knew them.
 //
-// No agent can then tell how far those ranges had got, so the spare numbers must be ones that no range ever hands out.
+// No agent can then tell which numbers of those ranges were used, so ranges never hand out a spare number.
 
 import { position } from "./stripe.ts";
 
-/** No number below this one is spare. With a lower value, scripts that index a large table by it would skip rows. */
+/** The lowest spare number. With a lower value, scripts that index a large table by iteration number would skip rows. */
 const FIRST_SPARE = 10_000_000;
 
-/** Returns the spare one of the pair of numbers with this index. A fixed choice would make `% length` skip half of a table. */
+/** One number of each pair is spare, chosen pseudo-randomly. Otherwise `% length` could skip half of a table's rows. */
 export function spareNumber(index: number): number {
   return FIRST_SPARE + 2 * index + (position(index) >>> 31);
 }

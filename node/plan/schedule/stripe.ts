@@ -16,7 +16,7 @@ export const CIRCLE = 2 ** 32;
 export interface Stripe {
   readonly low: number;
   readonly width: number;
-  /** The stripe of a load thread is a part of this one, which is its agent's. */
+  /** For a load thread's stripe, the stripe of its agent, which contains it. */
   readonly within?: Stripe;
 }
 

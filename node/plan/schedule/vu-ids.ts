@@ -11,9 +11,9 @@ export function plannedVus(executor: Executor): number {
 }
 
 /**
- * Returns the function that turns a scenario's VU numbers, which start at 0, into ids that start at 1. A scenario's
- * planned VUs have consecutive ids, which a scenario that begins after its end uses again. The VUs beyond the planned
- * ones get ids above all those, and the scenarios take turns there.
+ * Returns a function that turns a scenario's VU numbers, from 0, into ids, from 1. A scenario's planned VUs get a block
+ * of consecutive ids, which a later scenario may reuse. VUs beyond the plan get ids above all blocks, and those ids are
+ * interleaved among the scenarios.
  */
 export function vuIdsOf({ scenarios }: Pick<Plan, "scenarios">, scenario: number): (vu: number) => number {
   const blocks = blocksOf(scenarios);

@@ -6,9 +6,9 @@ import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 export type EarlierNumbers = (vu: number) => readonly number[];
 
 /**
- * A VU runs on the agent whose stripe contains the position of its number, and usually in the thread whose stripe does.
- * But a script's variables cannot leave their thread. So a VU that an earlier scenario used on the same agent stays in
- * the thread that it had then, even if it has another number now.
+ * A VU runs on the agent whose stripe contains the position of the VU's number, and usually in the thread whose stripe
+ * contains it. But a script's variables cannot move between threads. So a VU that an earlier scenario used on the same
+ * agent stays in its old thread, even if its number has changed.
  */
 export class VuPlacement {
   readonly #earlierNumbers: EarlierNumbers | undefined;
@@ -31,5 +31,5 @@ export class VuPlacement {
   }
 }
 
-/** Places each VU by its present number alone. */
+/** Places each VU by its current number, ignoring earlier scenarios. */
 export const BY_NUMBER = new VuPlacement();

@@ -8,11 +8,11 @@ import { type Factor, factorsOf, type Ramp } from "./scaling.ts";
 export type VusExecutor = ConstantVusExecutor | RampingVusExecutor;
 
 /**
- * A ramp is summed in this many steps per interval of the time series. More steps follow it more closely, and make each
- * summary slower. Agents that disagree on this number would report losses that did not happen.
+ * A ramp's VU time is summed in this many steps per interval of the time series. More steps are more accurate but slow
+ * down each summary. Agents that disagreed on this number would report VU time as lost.
  */
 const RAMP_STEPS_PER_INTERVAL = 20;
-/** The ramp of a change by hand is summed in this many steps in all, with the same consequences. */
+/** A ramp from scaling a running test is summed in this many steps in all. All agents must agree on this number. */
 const SPAWN_STEPS = 100;
 
 /** Returns true if the executor keeps a planned number of VUs busy for a planned time. */
@@ -45,7 +45,7 @@ export function scaledVus(planned: number, factor: number): number {
   return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
 }
 
-/** Returns the swarm's VUs of an executor at a time since its start. `factors` are those that `factorsOf` returns. */
+/** Returns an executor's swarm-wide VU count at a time since its start. `factors` must come from `factorsOf`. */
 export function vusWith(executor: VusExecutor, factors: readonly Factor[], elapsedMs: number): number {
   const step = factors.findLast(({ fromMs }) => fromMs <= elapsedMs);
   return step?.ramp
@@ -53,7 +53,7 @@ export function vusWith(executor: VusExecutor, factors: readonly Factor[], elaps
     : scaledVus(vusAt(executor, elapsedMs), step?.factor ?? 1);
 }
 
-/** Returns the swarm's VUs of a scenario at a time since the start of the run. It is 0 for other executors and times. */
+/** Returns a scenario's swarm-wide VU count at a time since the run's start, or 0 unless it is a running VU executor. */
 export function vusNow(scenario: Scenario, factors: readonly Factor[], runElapsedMs: number): number {
   const { executor, startTimeMs } = scenario;
   const elapsedMs = runElapsedMs - startTimeMs;
@@ -65,7 +65,7 @@ function rampedVus({ from: [from = 0], to: [to = 0], spawnRate }: Ramp, sinceMs:
   return from + Math.sign(to - from) * Math.min(Math.abs(to - from), Math.round((spawnRate * sinceMs) / 1000));
 }
 
-/** Returns the VUs of the step of a ramp that contains `atMs`, and the end of that step. The ramp began at `fromMs`. */
+/** For a ramp that began at `fromMs`, returns the VU count and the end of the step that contains `atMs`. */
 function rampStep(ramp: Ramp, fromMs: number, atMs: number): { vus: number; untilMs: number } {
   const lastsMs = Math.ceil((1000 * Math.abs(ramp.to[0]! - ramp.from[0]!)) / ramp.spawnRate);
   if (atMs - fromMs >= lastsMs) return { vus: ramp.to[0]!, untilMs: Number.POSITIVE_INFINITY };

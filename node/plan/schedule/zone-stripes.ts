@@ -1,10 +1,10 @@
-// Gives each zone of a plan its part of the circle. That depends on no view, so load never moves between zones.
+// Gives each zone of a plan a fixed stripe. Stripes do not depend on the view, so load never moves between zones.
 
 import type { Plan } from "../types.ts";
 import { CIRCLE, cut, position, type Stripe } from "./stripe.ts";
 import { plannedVus } from "./vu-ids.ts";
 
-/** With more VUs, an error of two or three is not worth sorting their positions. */
+/** Above this many VUs, zone stripes are not aligned: an error of two or three VUs is not worth the sorting. */
 const MAX_ALIGNED_VUS = 10_000;
 
 const known = new WeakMap<Plan, ReadonlyMap<string, Stripe>>();
@@ -16,15 +16,15 @@ export function stripesOfZones(plan: Plan): ReadonlyMap<string, Stripe> {
     const counts = new Set(
       scenarios.map(({ executor }) => ("curve" in executor ? (executor.connections ?? 0) : plannedVus(executor))),
     );
-    // All scenarios use the same stripes, so these can fit only one number of VUs.
+    // All scenarios share the same stripes, so align them only if all scenarios have the same number of VUs.
     const stripes = counts.size === 1 ? alignedTo([...counts][0]!, proportional) : proportional;
     return new Map(stripes.map((stripe, i) => [zones[i]!.name, stripe]));
   });
 }
 
 /**
- * The positions of a few VUs are not quite even, so 70/20/10 % of the circle may hold 70, 19 and 11 of 100. This moves each
- * boundary just far enough for the counts to be right, unless a zone is too light for a VU.
+ * With few VUs the positions are uneven, so stripes of 70/20/10 % may hold 70, 19 and 11 of 100 VUs. This moves each
+ * boundary just far enough to correct the counts, unless a zone's weight is too small for even one VU.
  */
 function alignedTo(vus: number, stripes: readonly Stripe[]): readonly Stripe[] {
   const before = stripes.map(({ low }) => Math.round((vus * low) / CIRCLE));

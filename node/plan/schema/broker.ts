@@ -4,7 +4,7 @@ import { type Schema, optional, present } from "../syntax/schema-kit.ts";
 import { anyHeaderName } from "./expect.ts";
 import { headers, template } from "./step.ts";
 
-/** The longest name or password that a plan may spell out. */
+/** The maximum length of a name or a password in a plan. */
 export const MAX_TEXT_CHARS = 1_000;
 
 export const MESSAGE_HEADERS = optional(headers("The headers of a NATS, AMQP or Kafka message.", anyHeaderName));

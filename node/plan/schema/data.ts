@@ -85,7 +85,7 @@ export function checkTables(tables: Readonly<Record<string, DataTable>>, problem
 export interface VariableNames {
   /** The templates and conditions use these names. */
   readonly used: ReadonlySet<string>;
-  /** These names have a value without any CSV file: built-in variables, captures and the fields of inline tables. */
+  /** The names that are defined without reading a table file: built-in variables, captures and inline tables' fields. */
   readonly defined: ReadonlySet<string>;
 }
 
@@ -146,8 +146,8 @@ export function withTables(document: string, tables: Readonly<Record<string, Dat
 }
 
 /**
- * Returns the function that gives a column the name under which the plan uses it, if the two differ only in letter case.
- * That needs exactly one such column and one such name. A built-in `timestamp` gives way only to its exact name.
+ * Returns a function that renames a column to the variable that the plan uses, if the two differ only in letter case
+ * and the match is unambiguous. A column overrides the built-in `timestamp` only if its name matches exactly.
  */
 function inOtherCase(
   columns: readonly string[],
@@ -164,7 +164,7 @@ function inOtherCase(
   };
 }
 
-/** A table with too many columns keeps those that are used, and its first one, so that it is never empty. */
+/** If a table has too many columns, keeps only the used columns and the first, so that the table is never empty. */
 function withinFieldLimit(table: DataTable, used: ReadonlySet<string>): DataTable {
   if (table.fields.length <= LIMITS.fields) return table;
   const kept = (values: readonly string[]): string[] => values.filter((_, i) => i === 0 || used.has(table.fields[i]!));

@@ -7,15 +7,13 @@ import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** A deeper pipeline would measure the target's queue instead of the target. */
 const MAX_PIPELINING = 100;
-/**
- * Each frame searches the open streams for its own, so their number is limited. Servers allow 100 to 250 by default.
- */
+/** Limits `streams`, because the open streams are searched for every frame. Servers allow 100 to 250 by default. */
 const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
 export const MAX_REDIRECTS = 20;
 const MAX_ADDRESS_RANGES = 1_000;
 
-/** A bare number is refused, because servers state this timeout in seconds and other durations take milliseconds. */
+/** Rejects a bare number as ambiguous: servers state this timeout in seconds, but plans use milliseconds. */
 function readIdleTimeout(input: unknown): Read<unknown> {
   if (typeof input === "number") return bad(`must have a unit, such as 4s or 500ms, but is ${shown(input)}`);
   return readPositiveDuration(input);

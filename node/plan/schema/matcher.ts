@@ -1,4 +1,4 @@
-// Defines the schema of the tests that a check can apply to a value, and of the languages that select one.
+// Defines the schema of a check's tests, and of the selectors that pick a value: JSONPath, CSS, XPath and regex.
 
 import { createRequire } from "node:module";
 import { LIMITS } from "../defaults.ts";

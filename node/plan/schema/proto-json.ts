@@ -33,7 +33,7 @@ export interface MessageType {
   prepare(): void;
   /** @throws Error if the JSON is not a valid message of this type */
   encode(json: string): Uint8Array;
-  /** Like `encode`, for JSON that has been parsed. */
+  /** Encodes a message from an already parsed JSON value. */
   encodeValue(message: unknown): Uint8Array;
   /**
    * Returns the message as JSON, including default values except in fields that track presence. Returns null if the
@@ -51,7 +51,7 @@ export interface MessageType {
   select(path: readonly (string | number)[]): Read<Selection>;
 }
 
-/** Without `isQuick`, every message goes through the general converter, which tests compare the quick one with. */
+/** Tests set `isQuick` to false to bypass the fast converter in plain.ts, and compare the two converters' results. */
 export function messageType(type: Type, isQuick = true): MessageType {
   let known: PlainType | null | undefined = isQuick ? undefined : null;
   const plain = (): PlainType | null => (known === undefined ? (known = plainTypeOf(type)) : known);
@@ -89,7 +89,7 @@ function encode(type: Type, plain: PlainType | null, message: unknown): Uint8Arr
   try {
     return type.encode(fromJson(type, message)).finish();
   } catch {
-    // Few messages need this, so the others are spared the copy.
+    // Retry with strings coerced to the fields' types. Few messages need it, so the first attempt avoids the copy.
     return type.encode(fromJson(type, coerced(type, message))).finish();
   }
 }
@@ -137,7 +137,7 @@ function mapStrings(type: Type, message: unknown, change: (field: Field, text: s
   });
 }
 
-/** Returns a copy of a message in which no variable is left that would keep the rest of it from being validated. */
+/** Returns a copy of a message with its variables replaced by sample values, so that the rest can be validated. */
 function sampleMessage(type: Type, message: unknown): unknown {
   if (!isMap(message)) return message;
   if (type.fullName === ANY) return sampleAny(type, message);

@@ -83,7 +83,7 @@ export class Protos {
     }
   }
 
-  /** Returns true if the types of a method are to be asked from the target. */
+  /** Returns true if the method's types must be fetched from the target by server reflection. */
   isReflected(name: string): boolean {
     return this.#reflects && !this.#methods.includes(name);
   }

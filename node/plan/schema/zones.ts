@@ -7,7 +7,7 @@ import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { dictionary, leaf, readText } from "../syntax/schema-kit.ts";
 import type { Zone } from "../types.ts";
 
-/** Within this range, the lightest zone of any plan still has a stripe of the circle. */
+/** With weights in this range, even the zone with the smallest weight gets a non-empty stripe. */
 const MIN_WEIGHT = 0.001;
 const MAX_WEIGHT = 10_000;
 
@@ -27,7 +27,7 @@ export const ZONES = dictionary(
 
 /** Reads a value that has passed the schema. */
 export function readZones(written: unknown, problems: Problem[]): Zone[] | undefined {
-  // The schema reads a list as a map of its indexes.
+  // Reject a list here, because the schema accepts it as a map of indexes.
   if (Array.isArray(written))
     problems.push({ path: ["zones"], message: "must be a map from zones to weights, but is a list" });
   if (!isMap(written)) return undefined;

@@ -20,7 +20,7 @@ export function parseAddressRanges(text: string): AddressRange[] | null {
     const hostBits = (family === 4 ? 32 : 128) - Number(bits);
     if (hostBits < 0) return null;
     const count = 1n << BigInt(hostBits);
-    // As in k6, the first and the last address of a block are left out, because they name the network and all its hosts.
+    // As in k6, skip a block's first and last address, which are the network and broadcast addresses.
     const reserved = count > 2n ? 1n : 0n;
     return { family, first: first - (first % count) + reserved, count: count - 2n * reserved };
   });

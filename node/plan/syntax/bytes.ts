@@ -1,6 +1,6 @@
 // Decodes the bytes that a plan writes as text.
 
-/** Returns null for text that is not in the encoding, because Buffer would skip or cut off such text without a word. */
+/** Returns null if the text is not valid in the encoding. `Buffer.from` alone would silently drop the invalid parts. */
 export function decodeBytes(text: string, encoding: "hex" | "base64"): Buffer | null {
   const digits = text.replace(/\s+/g, "");
   const isValid =

@@ -36,7 +36,7 @@ function step(value: unknown): unknown {
   if (!isMap(value)) return value;
   return sorted(value, (key, part) => {
     if (key === "expect" && isMap(part)) return sorted(part, (_, check) => check);
-    // A branch of `choose` has a flow like a step.
+    // A branch of `choose` has a `flow` key, so it can be canonicalised like a step.
     if (key === "choose" || NESTED_FLOWS.includes(key)) return steps(part);
     if (key === "loop" && isMap(part)) return sorted(part, (_, option) => option);
     return ORDERED_IN_STEP.includes(key) ? part : deep(part);

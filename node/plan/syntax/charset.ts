@@ -10,7 +10,7 @@ export function charsetOf(contentType: string): string | null {
   return label === undefined || /^utf-?8$/i.test(label) ? null : label;
 }
 
-/** Returns null unless the label is one of the WHATWG Encoding standard, which are those that browsers know. */
+/** Returns a decoder, or null if `label` is not in the WHATWG Encoding standard, which browsers follow. */
 export function decoderOf(label: string): InstanceType<typeof TextDecoder> | null {
   try {
     return new TextDecoder(label);
@@ -22,7 +22,7 @@ export function decoderOf(label: string): InstanceType<typeof TextDecoder> | nul
 /** Returns the name under which iconv-lite writes a character set, or null if it cannot. */
 export function encodingOf(label: string): string | null {
   const { encodingExists } = require("iconv-lite") as typeof import("iconv-lite");
-  // The library also takes the names of Node's encodings of bytes, which are no character sets.
+  // iconv-lite also accepts these names of Node's, but they are not character sets.
   if (/^(?:base64|hex|binary)$/i.test(label)) return null;
   return [label, decoderOf(label)?.encoding].find((name) => name !== undefined && encodingExists(name)) ?? null;
 }

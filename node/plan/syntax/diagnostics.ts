@@ -11,7 +11,7 @@ export type Path = readonly (string | number)[];
 export interface Problem extends Pick<PlanDiagnostic, "message" | "topic"> {
   readonly path: Path;
   readonly atKey?: boolean;
-  /** The wrong value as the message quotes it. It is masked there if the key names a credential. */
+  /** The invalid value as `message` quotes it, so that it can be masked if the key names a credential. */
   readonly quoted?: string;
 }
 
@@ -60,7 +60,7 @@ export function toDiagnostics(
   return diagnostics;
 }
 
-/** These keys take a map, and a text in its place is usually the credential itself, as in `basic: "user:password"`. */
+/** These keys need a map. A string given instead is usually the credential itself, as in `basic: "user:password"`. */
 const MAPS_OF_CREDENTIALS = ["basic", "digest", "sign", "aws"];
 
 function maskedMessageOf({ path, message, quoted }: Problem): string {

@@ -6,7 +6,7 @@ import { FUNCTIONS, type FunctionName, argumentError } from "./functions.ts";
 import { type Read, bad, good } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 
-/** The binary operators, from those that bind least to those that bind most. */
+/** The binary operators, from lowest to highest precedence. */
 const LEVELS = [["or"], ["and"], ["==", "!=", "<", "<=", ">", ">=", "in"], ["+", "-"], ["*", "/", "%"]] as const;
 const COMPARISONS = 2;
 const SYNONYMS: ReadonlyMap<string, string> = new Map(Object.entries({ "||": "or", "&&": "and", "!": "not" }));
@@ -19,12 +19,12 @@ export type Reference = { readonly kind: "variable" | "env" | "secret"; readonly
 export type Expression =
   | Reference
   | { readonly kind: "literal"; readonly value: string | number | boolean | null }
-  /** The arguments of a member are the map or list, and the key or index. */
+  /** For `member`, `args` holds the map or list, and then the key or index. */
   | { readonly kind: "list" | "member" | "not"; readonly args: readonly Expression[] }
   | { readonly kind: "operator"; readonly operator: Operator; readonly args: readonly Expression[] }
   | { readonly kind: "call"; readonly name: FunctionName; readonly args: readonly Expression[] };
 
-/** The name of a secret is that of a file, which in Kubernetes may also contain dots and hyphens. */
+/** A secret's name is a file name, which in Kubernetes may also contain dots and hyphens. */
 const TOKEN =
   /secret\.\w[\w.-]*|env\.[A-Za-z_]\w*|[A-Za-z_]\w*|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|[=!<>]=|&&|\|\||\}\}|\S|$/sy;
 const BLANKS = /\s*/y;
@@ -59,7 +59,7 @@ class Parser {
     return token;
   }
 
-  /** A filter binds least, so it applies to everything before it. */
+  /** A filter (`|`) has the lowest precedence, so it applies to everything before it. */
   expression(): Expression {
     if (++this.#depth > LIMITS.depth) throw new Mistake("the expression is nested too deeply");
     let value = this.#binary(0);
@@ -116,7 +116,7 @@ class Parser {
     for (let value = of; ;) {
       let key: Expression;
       if (this.#takes(".")) {
-        // A member may be called `env` or `secret`, so only the first word of such a token is taken.
+        // In `a.env.b`, the tokenizer reads `env.b` as one token, and likewise `secret.b`. Take only its first word.
         this.token = /^[A-Za-z_]\w*/.exec(this.token)?.[0] ?? this.token;
         if (!NAME.test(this.token)) throw this.unexpected("the name of a member, or an index in brackets,");
         key = { kind: "literal", value: this.advance() };

@@ -10,7 +10,7 @@ export const REFUSED_HEADERS: ReadonlySet<string> = new Set([
   "http2-settings",
 ]);
 
-/** The clients refuse these. Recorded k6 scripts have the two exceptions, which k6 sends and which change no framing. */
+/** The headers that the HTTP clients refuse. Two harmless ones are exempt, because recorded k6 scripts send them. */
 export const UNSENDABLE_HEADERS: ReadonlySet<string> = REFUSED_HEADERS.difference(
   new Set(["proxy-connection", "keep-alive"]),
 );

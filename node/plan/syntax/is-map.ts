@@ -1,4 +1,4 @@
-// Recognises and copies the maps of a document. Load threads need this without the library of the schemas.
+// Helpers for the maps of a document, in their own file so that load threads need not import the schema library.
 
 export function isMap(input: unknown): input is Record<string, unknown> {
   return typeof input === "object" && input !== null && !Array.isArray(input);

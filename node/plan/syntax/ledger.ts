@@ -1,9 +1,9 @@
-// Names what the publishers and subscribers of a run record about the messages that pass between them.
+// Names the metrics that a run's publishers and subscribers record about the messages between them.
 
-/** A stamp has this many ASCII characters. A smaller generated payload carries none. */
+/** The length in ASCII of the stamp that lets subscribers time and count a message. Smaller payloads get no stamp. */
 export const STAMP_BYTES = 32;
 
-/** A stamp replaces this text in a message. */
+/** A placeholder in a message, which is replaced with the stamp when the message is sent. */
 export const STAMP_MARKER = "$STAMP";
 
 /** A plan with a `subscribe` step has these metrics. */
@@ -18,7 +18,7 @@ export const LEDGER_METRICS = {
 /** The summary derives this gauge. It bounds the error that the agents' clocks add to `message_e2e_latency`. */
 export const E2E_ERROR = "message_e2e_error";
 
-/** The summary is computed from these series, and lists none of them. Times count from the start of the run. */
+/** Internal series from which the summary is computed. They are not shown. Times count from the start of the run. */
 export const LEDGER_SERIES = {
   /** This trend has the time of each stamped message whose step succeeded. */
   published: "loadswarm.published_at",

@@ -169,7 +169,7 @@ export function atMostOne(keys: readonly string[]): (input: Record<string, unkno
   };
 }
 
-/** Refers to a schema that contains the one being defined, and so does not exist yet. */
+/** Refers lazily to a schema that is not defined yet, such as a step inside a step. */
 export function recursive(description: string, schemaOf: () => Schema): Schema {
   return v.pipe(v.lazy(schemaOf), v.description(description)) as Schema;
 }

@@ -2,13 +2,13 @@
 
 export const MASK = "***";
 
-/** These words name a credential only as the last word of a name, so `api_key` does but `monkey` and `key_size` do not. */
+/** These count as a credential only as a name's last word: `api_key` matches, but `monkey` and `key_size` do not. */
 const LAST_WORD = /^(?:key|pass|pw|pwd|pin|sig|auth|jwt|bearer|session|sid|otp|totp|hmac|assertion|csrf|xsrf)$/;
 /** These endings name a credential even if the words are run together, as in `accesstoken` or `JSESSIONID`. */
 const ENDING =
   /(?:token|secret|signature|authorization|authentication|cookie|credentials?|pass(?:word|wd|phrase|code)|sess(?:ion)?id|(?:api|app|access|auth|client|license|private|secret|session|subscription)key(?:id)?|authcode)$/;
 const ANY_WORD = /^(?:secret|password|passwd)$/;
-/** These keys and tokens select data and grant no access. */
+/** Names that end in "key" or "token" but only select data and grant no access, so they are not masked. */
 const HARMLESS = /(?:sort|partition|primary|foreign|row|cache|idempotency|public)key$|(?:page|next|continuation)token$/;
 
 function wordsOf(name: string): string[] {
@@ -28,13 +28,13 @@ export function isCredentialName(name: string): boolean {
   return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
 }
 
-/** With one of these words, a name such as `UNABLE_TO_VERIFY_LEAF_SIGNATURE` or `ExpiredToken` is the code of an error. */
+/** A name with one of these words, such as `UNABLE_TO_VERIFY_LEAF_SIGNATURE` or `ExpiredToken`, is an error code. */
 const FAILURE_WORD =
   /^(?:err|error|unable|cannot|no|not|bad|wrong|invalid|illegal|incorrect|malformed|missing|unknown|unsupported|expired|revoked|duplicate|failed)$/;
-/** Matches a word that may be a token, because it is long, or has a digit and is longer than a status or a version. */
+/** Matches a word that may be a token: over 20 characters, or at least 6 with a digit, unlike a status or version. */
 const LIKE_A_TOKEN = /\w{21}|(?=\w{0,20}\d)\w{6}/;
 
-/** Returns true if the value is a credential. The sentence that follows the code of an error is none. */
+/** Returns true if the value is a credential. A sentence after an error code, such as `ExpiredToken`, is not one. */
 export function isCredential(name: string, value: string): boolean {
   if (!isCredentialName(name)) return false;
   const isSentence = /[a-z] [a-z]/i.test(value) && !LIKE_A_TOKEN.test(value);
@@ -44,7 +44,7 @@ export function isCredential(name: string, value: string): boolean {
 /** Matches a value that gives nothing away: it is empty, a flag, or made of variables. */
 const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w[\w.-]*\s*\}\})*)$/;
 
-/** Returns the mask in place of the value of a credential, and any other value with the credentials in it masked. */
+/** Returns `MASK` if the value is a credential. Otherwise returns the value with any credentials inside it masked. */
 export function maskValue(name: string, value: string): string {
   return isCredential(name, value) && !NO_SECRET.test(value) ? MASK : maskText(value);
 }

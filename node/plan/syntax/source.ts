@@ -11,7 +11,7 @@ const FORBIDDEN_KEYS = ["__proto__", "constructor", "prototype"];
 const QUOTED = /"[^"]*"|'[^']*'/g;
 const IN_QUOTES = "put text with {{ }} in quotes";
 const TOO_DEEP = `is nested more than ${LIMITS.depth} levels deep; flatten it, or write a deep body as text`;
-/** Text that was pasted from elsewhere has these faults, which the YAML library's messages do not name. */
+/** Common mistakes in pasted text, each with a remedy, because the YAML library's errors do not explain them. */
 const PASTED: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [/^\s*```/, "remove the ``` lines around the text"],
   [/^\s*\/[/*]/, "a comment starts with #"],
@@ -76,7 +76,7 @@ export function readYaml(written: string): Source {
   const tokens: CST.Token[] = [];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
-    // Building the document is recursive, so the depth is checked first. The stack also holds the document and a value.
+    // Check the depth now, because building the document is recursive. The +3 allows for the parser's own entries.
     if (parser.stack.length <= LIMITS.depth + 3) continue;
     const { line, col: column } = lines.linePos(parser.offset - 1);
     const position = { line, column };
@@ -100,8 +100,8 @@ export function isOnlyInYamlComments(text: string): boolean {
 }
 
 /**
- * Replaces each lone CR, which the YAML library does not take for a line end. In a text that has line feeds, CRs are
- * content if all of them are in quotes or block scalars.
+ * Replaces each lone CR with LF, because the YAML library does not treat a CR as a line end. Exception: if the text has
+ * LF line ends and every lone CR is in quotes or a block scalar, the CRs are data and are kept.
  */
 function withLineFeeds(yaml: typeof import("yaml"), text: string): string {
   const replaced = text.replace(/\r(?!\n)/g, "\n");
@@ -146,10 +146,7 @@ class YamlReader {
     return { value, problems: this.#problems, locate: (problem) => this.#locate(problem) };
   }
 
-  /**
-   * Records the YAML syntax errors. If the first error is on a line with a known mistake, the others follow from it and
-   * are left out.
-   */
+  /** Records the YAML syntax errors. If the first is a known mistake, the rest are its consequences and are omitted. */
   #addErrors(text: string): void {
     const errors = [...this.#document.errors, ...this.#document.warnings];
     const first = errors[0];
@@ -227,8 +224,8 @@ class YamlReader {
   }
 
   /**
-   * Adds the keys that `map` lacks, so its own keys and earlier sources win. Each source counts in full towards the
-   * limits on values and depth, as any alias does.
+   * Applies a merge key (`<<`). Only missing keys are added, so the map's own keys and earlier sources win. Like any
+   * alias, each source counts in full towards the limits on values and depth.
    */
   #merge(map: Record<string, unknown>, value: Node | null, path: Path, depth: number): void {
     for (const source of this.#mergeSources(value)) {
@@ -238,7 +235,7 @@ class YamlReader {
         const merged = this.#plain(resolved ?? source, path, depth + 1) ?? {};
         for (const [name, item] of Object.entries(merged)) if (!Object.hasOwn(map, name)) map[name] = item;
       } else {
-        // A faulty source counts as a value too, or aliases could repeat its error without bound.
+        // Count an invalid source towards the value limit, or aliases could repeat its error without bound.
         this.#plain(null, path, depth);
         const message = "is a merge key, so it must be a map or a list of maps; put it in quotes if it is a name";
         this.#add([...path, "<<"], start(source), message);

@@ -14,7 +14,7 @@ export const SCENARIO_FLOWS = ["vuSetup", "flow"] as const;
 /** These keys of a step or of a branch of `choose` hold steps. */
 export const NESTED_FLOWS: readonly string[] = ["flow", "else", "parallel"];
 
-/** Each of these keys makes a step one that sends nothing itself. */
+/** A step with one of these keys is a control step, which sends nothing itself. */
 export const CONTROL_KEYS = ["think", "choose", "loop", "if", "group", "parallel", "set", "fail"] as const;
 
 export function controlKeyOf(step: Readonly<Values>): (typeof CONTROL_KEYS)[number] | null {
@@ -36,7 +36,7 @@ export function flowsOfDocument(document: Readonly<Values>): PlacedFlow[] {
   ];
 }
 
-/** Yields every step of a list that is a map, each before the steps that it contains. */
+/** Yields every step of a flow, each before its nested steps. Items that are not maps are skipped. */
 export function* writtenStepsIn([path, steps]: PlacedFlow): Generator<readonly [Path, Values]> {
   for (const [i, step] of steps.entries()) {
     if (!isMap(step)) continue;
@@ -70,7 +70,7 @@ export function definedIn(flow: unknown): string[] {
   return [...steps].flatMap(([, { capture, set }]) => definedBy({ capture, set }).map(([name]) => name));
 }
 
-/** Returns the conditions and other expressions of a step that stand without braces. */
+/** Returns a step's conditions and other expressions that are written without `{{ }}`. */
 export function expressionsOf({ if: condition, loop, expect }: Readonly<Values>): string[] {
   const ofLoop = isMap(loop) ? [loop["count"], loop["over"], loop["while"], loop["until"]] : [];
   const ofChecks = isMap(expect) ? [expect["that"]].flat() : [];

@@ -22,9 +22,9 @@ const HABITS: ReadonlyMap<string, string> = new Map([
   ["users", "vus"],
 ]);
 
-/** Returns a hint like that of `didYouMean` for a key of another tool, or an empty string. */
+/** If `word` is a key of another tool, returns a hint that names the plan's key. Otherwise returns "". */
 export function hintForHabit(word: string, known: readonly string[]): string {
-  // A step without a known key is read as a request, whose keys do not include `think`.
+  // An unrecognised step is validated as a request, so `known` has `get` but not `think`. Suggest `think` anyway.
   if (["sleep", "wait", "pause"].includes(word) && known.includes("get"))
     return " (a pause is a step such as think: 1s)";
   const key = HABITS.get(word);

@@ -3,7 +3,7 @@
 import type { Threshold } from "../types.ts";
 import { type Read, bad, good } from "./read-result.ts";
 
-/** Returns true if the plan gives a tag exactly this value, which is then read whole, with its commas and quotes. */
+/** Returns true if the plan gives `tag` exactly this value. Commas and quotes in a known value are not syntax. */
 export type IsKnown = (tag: string, value: string) => boolean;
 
 type TagList = Pick<Threshold, "tags">;
@@ -11,7 +11,7 @@ type TagList = Pick<Threshold, "tags">;
 const TAG = /^\s*(["']?)([\w.-]+)\1\s*:/;
 /** A comma ends a value only if another tag follows it. */
 const SEPARATOR = /,(?=\s*(["']?)[\w.-]+\1\s*:)/g;
-/** These tags end even a known value that has no quotes, as they did in the first release. */
+/** As in the first release, `,scenario:` or `,name:` always ends an unquoted value, even a known one. */
 const HARD_SEPARATOR = /,\s*(?:scenario|name)\s*:/;
 /** The values of these tags are made from URLs and expected values, so commas are common in them. */
 const NAMES = ["name", "check"];
@@ -59,7 +59,7 @@ function readValue(tag: string, text: string, isKnown: IsKnown): Read<Value> {
   return good(first);
 }
 
-/** Writes tags so that they are read back unchanged, provided that the plan knows the names of steps and checks. */
+/** Formats tags for a selector. `readTagList` reads them back unchanged if `isKnown` knows the step and check names. */
 export function tagListText(tags: readonly (readonly [tag: string, value: string])[]): string {
   const parts = tags.map(([tag, value]) => {
     const isPlain = NAMES.includes(tag) ? !HARD_SEPARATOR.test(value) : !/^["']|,/.test(value);

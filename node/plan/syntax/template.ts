@@ -16,16 +16,16 @@ export const BUILTINS = {
 
 export type Builtin = keyof typeof BUILTINS;
 
-/** This built-in variable came after the first release, so a column or a capture of the same name takes its place. */
+/** A built-in variable added after the first release. For compatibility, a column or capture of this name wins. */
 export const TIMESTAMP = "timestamp";
 
-/** A lone name is always a variable, even one such as `true` or `env`. `text` is the expression as it is written. */
+/** One `{{ … }}`. A single name is always a variable, even `true` or `env`. `text` is the expression's source. */
 export type Placeholder = { readonly variable: string } | { readonly expression: Expression; readonly text: string };
 
 export type TemplatePart = string | Placeholder;
 
 const REFERENCE = /^\s*([A-Za-z_][A-Za-z0-9_]*)\s*$/;
-/** Text of this form between braces is more likely the name of a column than an expression. */
+/** Matches text between braces that is probably a CSV column's name rather than an expression. */
 const COLUMN_NAME = /^[\p{L}\p{N}\s_-]{1,64}$/u;
 const HYPHENATED = /^\s*\w+(?:-\w+)+\s*$/;
 const MAX_NAME_LENGTH = 64;
@@ -82,7 +82,7 @@ function expressionOf(part: Placeholder): Expression {
   return "variable" in part ? { kind: "variable", name: part.variable } : part.expression;
 }
 
-/** Returns what stands between the braces. */
+/** Returns the text between a placeholder's braces. */
 export function textOf(part: Placeholder): string {
   return "variable" in part ? part.variable : part.text;
 }
@@ -108,7 +108,7 @@ export function lastFilterOf(part: Placeholder | null): string | null {
   return part !== null && "expression" in part && part.expression.kind === "call" ? part.expression.name : null;
 }
 
-/** Marks a template in a JSON value that gives JSON itself, so that `jsonTemplate` puts no quotes around it. */
+/** Wraps a template whose output is already JSON, so that `jsonTemplate` puts no quotes around it. */
 export class Unquoted {
   readonly template: string;
 
@@ -117,7 +117,7 @@ export class Unquoted {
   }
 }
 
-/** Returns the template of the JSON text of a value whose strings and member names are valid templates. */
+/** Serialises a value as a JSON template. Its strings and member names must be valid templates. */
 export function jsonTemplate(value: unknown): string {
   if (value instanceof Unquoted) return value.template;
   if (typeof value === "string") return lastFilterOf(lonePlaceholder(value)) === "json" ? value : quoted(value);

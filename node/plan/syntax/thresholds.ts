@@ -167,7 +167,7 @@ export function readExpression(text: string, metric: string, declared?: Declared
   const [, word, percentile, comparison, number] = match;
   if (percentile !== undefined && Number(percentile) > 100)
     return bad(`must have a percentile from 0 to 100, but is ${shown(text)}`);
-  // The latest value of the target's CPU or memory says little, so all its scrapes may be aggregated too.
+  // The target's CPU and memory also allow a trend's aggregations, because their latest value says little.
   const known = OBSERVED_METRICS.has(metric) ? [...AGGREGATORS[type], ...AGGREGATORS.trend] : AGGREGATORS[type];
   if (!known.includes(word ?? "p(N)")) {
     return bad(`${metric} is a ${type}, which supports ${known.join(", ")}, but not ${word ?? `p(${percentile})`}`);

@@ -112,7 +112,7 @@ function checkOrigin(text: string, whole: boolean, targets: readonly string[] | 
   );
 }
 
-/** Returns true for the host names of a URL that browsers trust without TLS. */
+/** Returns true for loopback host names, which browsers treat as secure even without TLS. */
 export function isLoopbackHost(hostname: string): boolean {
   return /^(?:(?:.+\.)?localhost\.?|127(?:\.\d+){3}|\[::1\])$/.test(hostname);
 }

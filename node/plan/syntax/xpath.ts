@@ -21,7 +21,7 @@ export interface XPath {
   evaluate(options: XPathOptions): XPathValue;
 }
 
-/** The library's own types leave these out. */
+/** The parts of the xpath library that its own type declarations lack. */
 interface Library {
   parse(path: string): XPath;
   readonly FunctionResolver: new () => { getFunction(name: string, namespace: string): unknown };
@@ -31,7 +31,7 @@ const NODE_TESTS_AND_OPERATORS = /^(?:node|text|comment|processing-instruction|a
 
 export function parseXPath(path: string): Read<XPath> {
   const { parse, FunctionResolver } = require("xpath") as Library;
-  // The library would notice an unknown function or a variable only when a response makes it evaluate that part.
+  // Reject variables and unknown functions now. The library would notice them only while evaluating a response.
   const code = path.replace(/"[^"]*"|'[^']*'/g, "''");
   if (code.includes("$")) return bad("must be an XPath 1.0 expression without variables");
   for (const [, name = ""] of code.matchAll(/([A-Za-z_][\w.-]*)\s*\(/g))

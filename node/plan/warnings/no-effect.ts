@@ -33,7 +33,7 @@ export function* withoutEffect(document: Values, plan: Plan): Generator<Problem>
     yield* unusedSettings(document, scenario, own);
   if (plan.protos !== undefined && requests.every(({ step }) => step.protocol !== "grpc"))
     yield noEffect(["protos"], "the plan has no gRPC call");
-  // The plan lists the thresholds in the order of the document.
+  // `plan.thresholds` is in the document's order, so `next` walks it in step with the document.
   let next = 0;
   for (const [selector, list] of Object.entries((document["thresholds"] ?? {}) as Record<string, unknown[]>)) {
     const isUnchecked = coversNoCheck(plan.thresholds[next]!, requests);
@@ -107,7 +107,7 @@ function* unusedSettings(document: Values, scenario: Scenario, own: readonly Pla
   }
 }
 
-/** With other tags than these two, such a selector is an error. The first release accepted it, so it stays valid. */
+/** Detects a `checks` threshold that covers no check. It is only a warning, because the first release accepted it. */
 function coversNoCheck({ metric, tags }: Threshold, requests: readonly PlannedRequest[]): boolean {
   const isCovered = ({ scenario, step }: PlannedRequest): boolean =>
     (tags["scenario"] ?? scenario.name) === scenario.name && (tags["name"] ?? step.name) === step.name;

@@ -25,7 +25,7 @@ export const DURATION_PATHS: readonly string[] = [
   "thresholds.*.*.delayAbortEval",
 ];
 
-/** These places are in every step, wherever it is nested. */
+/** The paths within a step, at any nesting depth, that hold a duration and accept a bare number. */
 export const STEP_DURATION_PATHS: readonly string[] = [
   "timeout",
   "expect.maxDuration",
@@ -64,7 +64,7 @@ export function* uniqueTags(document: Values): Generator<Problem> {
   }
 }
 
-/** Finds the habits of other tools that send something else in a plan. */
+/** Warns about bodies written in another tool's syntax, such as curl's `@file`, which a plan sends literally. */
 export function* mistakenBodies(document: Values): Generator<Problem> {
   for (const [path, value] of matching(document, [], ["json"])) {
     if (typeof value !== "string" || !/^\s*(?:\{\s*"|\[\s*\{)/.test(value)) continue;
@@ -92,7 +92,7 @@ function childrenOf(value: unknown): Iterable<[string | number, unknown]> {
 
 /** Matches `${NAME}`, the shell's `${NAME:-default}` and k6's `${__ENV.NAME}`. */
 const BRACED = /\$\{([A-Za-z_][\w.]{0,99})(?::?[-=?+][^{}]{0,200})?\}/;
-/** Matches `$NAME`. Bodies are not searched for it, because GraphQL and query languages have such words of their own. */
+/** Matches `$NAME`. Bodies are not searched, because GraphQL and other query languages use that syntax themselves. */
 const BARE = /(?<![\w$])\$[A-Z][A-Z0-9_]{2,99}(?![\w$])/;
 const BARE_UNDER: readonly unknown[] = ["headers", "metadata", "mqtt", "auth", "basic"];
 const STEP_LISTS: readonly unknown[] = [...PHASES, ...SCENARIO_FLOWS, ...NESTED_FLOWS];
