@@ -38,8 +38,8 @@ export const MODULES: Record<
 const REPORTS = ["json", "junit", "html", "csv", "markdown", "summary-export"];
 
 /**
- * Checks the outputs, and returns the plan that asks the agents for samples. The files are created when the run has
- * been published, so a refused run leaves the earlier ones alone. @throws LoadswarmError USAGE or CONFIG_INVALID
+ * Checks the outputs, and returns a plan that asks the agents for samples. Output files are created only after the run
+ * is published, so a refused run does not overwrite old files. @throws LoadswarmError USAGE or CONFIG_INVALID
  */
 export async function followSamples<L extends LoadedPlan>(
   named: readonly NamedOutput[],
@@ -68,13 +68,13 @@ export async function followSamples<L extends LoadedPlan>(
     return {
       ...(other?.update && { update: (summary) => other.update!(summary) }),
       async end(summary) {
-        // The progress display has stopped, and shows no more notes.
+        // The progress display has stopped, so print any later warnings directly.
         warn = (text) => warnAtOnce(text, io);
         await Promise.all([end(summary !== null), other?.end?.(summary)]);
       },
     };
   };
-  // A file that is incomplete fails a run that would otherwise have passed.
+  // An incomplete output file makes the command fail, even if the run passed.
   const exitCodeOf: FollowOptions["exitCodeOf"] = (summary, usual) =>
     (options.exitCodeOf?.(summary, usual) ?? usual) || (failures.length > 0 ? EXIT.internal : EXIT.pass);
   const reasonsOf: FollowOptions["reasonsOf"] = (summary) => [...(options.reasonsOf?.(summary) ?? []), ...failures];
@@ -83,7 +83,7 @@ export async function followSamples<L extends LoadedPlan>(
   return { loaded: withSamples(loaded), note, finish };
 }
 
-/** Returns the function that ends the outputs. */
+/** Opens the outputs and starts reading samples. Returns a function that finishes and closes the outputs. */
 function startOutputs(
   source: RunSource,
   planned: readonly PlannedOutput[],
