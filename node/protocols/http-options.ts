@@ -7,12 +7,12 @@ import type { HttpSettings, Scenario } from "../plan/types.ts";
 
 type Settings = HttpSettings & Pick<HttpOptions, "pool" | "sharesLast">;
 
-/** RFC 9113 (6.5.2) recommends that a server allows at least this many streams. Its own limit applies if that is lower. */
+/** RFC 9113 (6.5.2) recommends that servers allow at least this many streams. A lower server limit still applies. */
 const SHARED_STREAMS = 100;
 
 /**
- * Nothing bounds the requests in flight of a rate without `maxVUs`. If each had an HTTP/2 connection of its own, a target
- * that stalls would get a handshake for every arrival, and stall even more.
+ * Returns the scenario's HTTP settings. An arrival-rate executor without `maxVUs` has unlimited requests in flight, so
+ * they share HTTP/2 connections. Otherwise a stalled target would get a new handshake for every arrival.
  */
 export function settingsOf(
   { http, executor }: Scenario,

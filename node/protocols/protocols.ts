@@ -13,7 +13,7 @@ export class Protocols implements DriverHost {
   readonly users = new UserPools();
   readonly #drivers = new Map<Protocol, Drivers[Protocol]>();
 
-  /** These drivers keep something for one iteration. */
+  /** The drivers that keep state per iteration, and so need `endIteration` calls. */
   readonly #ofIterations: Driver[] = [];
 
   constructor(guard: TargetGuard, counts = new OpenCount()) {
@@ -30,7 +30,7 @@ export class Protocols implements DriverHost {
     return this.#drivers.get(protocol) as Drivers[P];
   }
 
-  /** Returns a protocol's driver with everything loaded that the scenario needs, so that no request waits for that. */
+  /** Returns a protocol's driver and preloads what the scenario needs, so that no request waits for a module. */
   load<P extends Protocol>(protocol: P, scenario: Scenario): Driver {
     const driver = this.driverOf(protocol);
     rowOf(protocol).preload?.(driver, scenario);

@@ -11,7 +11,7 @@ import type { HttpDriver } from "./http/driver.ts";
 /** These are the parts of a request that depend on its protocol. */
 export type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "expectedCodes" | "message">;
 
-/** A step's settings may contain templates. `settingsOf` receives them by the same names once they are rendered. */
+/** A step's compiled settings. `settingsOf` receives the rendered `templates`, under the same keys. */
 export interface CompiledSettings {
   readonly templates?: Readonly<Record<string, string>>;
   settingsOf(rendered: Readonly<Record<string, string>>): ProtocolSettings;
@@ -26,37 +26,37 @@ export interface CompileContext {
   readonly protos: Protos | null;
 }
 
-/** A load thread provides this to the drivers that it loads. */
+/** What a load thread provides to its drivers. */
 export interface DriverHost {
   readonly guard: TargetGuard;
   readonly counts: OpenCount;
   readonly users: UserPools;
-  /** Returns the thread's driver of another protocol, on which this one builds. */
+  /** Returns the thread's driver of another protocol. gRPC, for example, builds on the HTTP driver. */
   driverOf<P extends Protocol>(protocol: P): Drivers[P];
 }
 
-/** A driver that keeps connections for each VU has `end`, which closes those of a run that has ended. */
+/** A driver with per-VU connections implements `end`, which closes the connections of a finished run. */
 type RunDriver = Driver & { end?(run: string): void };
 
 export type Drivers = { readonly [P in Protocol]: RunDriver } & { readonly http: HttpDriver };
 
 export type StepOf<P extends Protocol> = Extract<RequestStep, { protocol: P }>;
 
-/** The stub server of the warm-up has this origin, and it stands in for these targets. */
+/** The stub server used for warm-up: its `origin`, and the plan's `targets` that it replaces. */
 export interface Stub {
   readonly origin: string;
   readonly targets: readonly string[];
 }
 
 export interface Row<P extends Protocol> {
-  /** If false, the URL of a step is a whole target of the plan, and no template. */
+  /** If false, a step's URL is exactly one of the plan's targets, and cannot contain templates. */
   readonly hasHttpUrl: boolean;
   readonly usesCookies: boolean;
   compile(step: StepOf<P>, context: CompileContext): CompiledSettings;
   loadDriver(host: DriverHost): Drivers[P];
   /** Loads what a scenario needs besides the driver, so that no request has to wait for a module. */
   preload?(driver: Drivers[P], scenario: Scenario): void;
-  /** Returns the step redirected to the stub server. It is null if the stub server cannot serve the protocol. */
+  /** Returns a copy of the step that goes to the warm-up's stub server. Null if the stub lacks the protocol. */
   readonly warmUp: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
 }
 
@@ -70,7 +70,7 @@ export function compileMessage(
   return { templates: message.values, settingsOf: (values) => ({ message: { ...message, values } }) };
 }
 
-/** Returns the row of a protocol whose steps go to a whole target and have all their settings in `message`. */
+/** Builds the row of a protocol whose steps have only a target as their URL, and all settings in `message`. */
 export function messageRow<D extends RunDriver>(loadDriver: (host: DriverHost) => D) {
   return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, warmUp: null };
 }

@@ -1,5 +1,5 @@
-// The protocol table: everything that the load engine needs to know about each protocol. The main thread reads it too,
-// so it loads a row and its driver only when asked.
+// The protocol table: everything that the load engine needs to know about each protocol. Rows and drivers are loaded
+// lazily, because the main thread imports this module too.
 
 import { createRequire } from "node:module";
 import type { HttpStep, Protocol } from "../plan/types.ts";
@@ -35,7 +35,7 @@ export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   redis: broker(() => (require("./redis/transport.ts") as typeof import("./redis/transport.ts")).REDIS_TRANSPORTS),
 };
 
-/** Most brokers need no row of their own, because only their transports differ. */
+/** Builds the row of a broker protocol. Most of these protocols differ only in their transports. */
 function broker(transports: () => Transports) {
   const row = messageRow(({ guard, counts }) => {
     const { MessageDriver } = require("./socket/driver.ts") as typeof import("./socket/driver.ts");

@@ -1,5 +1,5 @@
-// Lists the kinds of test that loadswarm runs, and hands them to the layers. Only the entry point of a process or a
-// thread imports this file.
+// Lists the tools (the kinds of test that loadswarm runs), and registers them with each layer. Only the entry point of
+// a process or a thread imports this file.
 
 import { COMMAND_TOOLS } from "../cli/tools.ts";
 import { SUMMARY_TOOLS } from "../core/summary/tools.ts";

@@ -1,4 +1,4 @@
-// Defines a row of the table of tools. Each layer declares its own part of the row.
+// Defines `Tool`, a row of the table in table.ts. Each layer (plan, engine, loader and so on) declares its part.
 
 import type { CommandTool } from "../cli/tools.ts";
 import type { SummaryTool } from "../core/summary/tools.ts";
@@ -7,7 +7,7 @@ import type { LoaderTool } from "../loader/tools.ts";
 import type { PlanTool } from "../plan/tools.ts";
 
 /**
- * Every process and thread loads all rows, so a row holds only plain facts. Its other parts are functions that load
- * their code when they are first called.
+ * One kind of test, such as k6 scripts. Every process and thread loads all tools, so a `Tool` holds only plain data and
+ * functions that load their code on first use.
  */
 export interface Tool extends PlanTool, EngineTool, LoaderTool, SummaryTool, CommandTool {}

@@ -1,5 +1,5 @@
-// Opens an amqplib connection over a socket of ours, and words the library's errors. The library's own `connect` always
-// dials by itself, so this uses the two classes behind it, which the pinned version keeps in these files.
+// Opens an amqplib connection over our own socket, and translates the library's errors. amqplib's `connect` always
+// opens a socket itself, so this module uses two internal classes of the pinned version instead.
 
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
@@ -58,7 +58,7 @@ export function logIn(
     connection.open(fields, (error) => {
       if (error !== null) return reject(error);
       resolve(new models.ChannelModel(connection).on("error", onLost).on("close", onLost));
-      // The library stops its heartbeat timers on "end", which a destroyed socket does not emit.
+      // amqplib stops its heartbeat timers on "end", but a destroyed socket does not emit that event.
       socket.once("close", () => socket.emit("end"));
     });
   });

@@ -1,5 +1,5 @@
-// Publishes and consumes over one AMQP 0-9-1 connection. It has a channel for confirmed messages, one for the others,
-// and one for each subscription.
+// Publishes and consumes over one AMQP 0-9-1 connection. The connection has one channel for messages with publisher
+// confirms, one for messages without, and one for each subscription.
 
 import type { Channel, ChannelModel, ConfirmChannel, ConsumeMessage, Options } from "amqplib";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
@@ -12,9 +12,9 @@ import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 import { amqpErrorOf, hasQueuedFrames, logIn } from "./connection.ts";
 
-/** This is Spring AMQP's default. With much less, a subscriber waits for round trips instead of the broker. */
+/** Spring AMQP's default. A much lower value would limit a subscriber by round trips instead of by the broker. */
 const DEFAULT_PREFETCH = 250;
-/** A connection remembers this many queues that it has declared, and beyond that declares them again. */
+/** How many declared queues a connection remembers. A queue that it has forgotten is declared again. */
 const MAX_DECLARED = 1_000;
 const MAX_NAME_BYTES = 255;
 
@@ -38,10 +38,10 @@ export const AMQP_TRANSPORTS: Transports = {
 
 class AmqpTransport extends LibraryTransport {
   #model!: ChannelModel;
-  /** The channels that publish, by whether they are in confirm mode. */
+  /** The channels for publishing. The key is true for the channel in confirm mode. */
   readonly #channels = new Map<boolean, Channel>();
   readonly #declared = new Set<string>();
-  /** The broker returns a mandatory message that reached no queue, and then confirms it all the same. */
+  /** True if the broker returned the current message as unroutable. It then still confirms the message. */
   #isReturned = false;
 
   constructor(endpoint: Endpoint, events: TransportEvents, { message }: PreparedRequest) {
@@ -82,7 +82,7 @@ class AmqpTransport extends LibraryTransport {
     return amqpErrorOf(error);
   }
 
-  /** RabbitMQ may discard what a channel has not yet routed if the connection closes before the channel. */
+  /** Closes the channels first, or RabbitMQ may discard messages that it has not routed yet. */
   protected override logOut(): void {
     Promise.all(this.#channels.values().map((channel) => channel.close()))
       .then(() => this.#model.close())
@@ -121,7 +121,7 @@ class AmqpTransport extends LibraryTransport {
     }
     this.#isReturned = false;
     (channel as ConfirmChannel).publish(exchange, topic!, content, options as Options.Publish, (error?: Error) => {
-      // Any other error means that the channel or the connection has closed, and its own event has the reason.
+      // Any other error means the channel or connection closed. Their "error" or "close" event reports why.
       if (error?.message === "message nacked") this.reject(call, NACKED);
       else if (error instanceof Error) return;
       else if (this.#isReturned) this.reject(call, NO_ROUTE);
@@ -130,7 +130,7 @@ class AmqpTransport extends LibraryTransport {
     done();
   }
 
-  /** The library writes on a later turn of the event loop, and only while the socket takes more. */
+  /** Calls `done` once the frames are written. amqplib writes them later, when the socket has room. */
   #whenSent(channel: Channel, done: Done): void {
     const socket = this.sockets[0]!;
     const check = (): void => {
@@ -145,7 +145,7 @@ class AmqpTransport extends LibraryTransport {
   async #consume(call: MessageCall, receive: (payload: Uint8Array) => void): Promise<void> {
     const { values, settings } = call.request.message!;
     const { exchange, topic } = values!;
-    // Until the broker has confirmed the subscription, the request that fails reports the channel's error.
+    // Before the subscription is confirmed, a channel error is reported by the awaited call that it rejects.
     let isConfirmed = false;
     const channel = (await this.#model.createChannel()).on("error", (error) => isConfirmed && this.lose(error));
     let queue = topic!;

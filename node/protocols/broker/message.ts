@@ -1,4 +1,4 @@
-// Converts the parts of a message into the forms that the brokers' client libraries take, and words a refusal.
+// Converts the parts of a message for the brokers' client libraries, and builds the error for a broker's refusal.
 
 import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
 import type { Body } from "../../engine/base/request-body.ts";

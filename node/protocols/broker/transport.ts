@@ -1,5 +1,5 @@
-// The base class of the transports that hand their messages to a broker's client library. It counts the bytes, and
-// keeps a message from being sent late when the library had to prepare for it.
+// The base class of transports that send through a broker's client library. It counts bytes, and does not send a
+// message whose call or lease ended while the library was getting ready.
 
 import type { Socket } from "node:net";
 import { REASON } from "../../common/reasons.ts";
@@ -29,7 +29,7 @@ export abstract class LibraryTransport implements Transport {
   #call: MessageCall | null = null;
   #writtenBytes = 0;
   #readBytes = 0;
-  /** The broker has refused a message whose step did not wait for it. The next message reports that. */
+  /** The broker's refusal of a message whose step had already ended. The next message fails with this error. */
   #lateRefusal: ErrorDetail | null = null;
 
   constructor(events: TransportEvents) {
@@ -81,7 +81,7 @@ export abstract class LibraryTransport implements Transport {
     if (!this.isClosed) this.events.onLost(this.detailOf(error));
   };
 
-  /** The libraries throw if a variable has made a message invalid, and they have then written nothing. */
+  /** Fails the call as "not sent" if `send` throws, as the libraries do for an invalid message before writing. */
   protected attempt(call: MessageCall, send: () => void): void {
     try {
       send();
@@ -90,16 +90,16 @@ export abstract class LibraryTransport implements Transport {
     }
   }
 
-  /** Returns false if the call has ended while the library prepared for it, or if the lease has lapsed meanwhile. */
+  /** Returns false if the call ended or the agent's lease expired while the library was getting ready to send. */
   protected mayContinue(call: MessageCall): boolean {
     if (this.isClosed || this.events.inFlight !== call) return false;
     if (call.mayBegin()) return true;
-    // The session has taken the call back, so this only frees the channel for the next attempt.
+    // `mayBegin` has already handed the call back to the session. This only frees the channel for the retry.
     this.events.onReply();
     return false;
   }
 
-  /** Ends the call successfully. The reply is given only if a check or a capture reads it. */
+  /** Ends the call successfully. Pass `reply` only if a check or a capture reads it. */
   protected acknowledge(call: MessageCall, reply?: Buffer): void {
     if (this.events.inFlight !== call) return;
     this.#call = call;
@@ -115,7 +115,7 @@ export abstract class LibraryTransport implements Transport {
     this.events.onRejected(detail);
   }
 
-  /** Reports a refusal that the broker does not tie to a message. */
+  /** Reports a refusal that names no message. It fails the call in flight, or else the next message. */
   protected refuse(detail: ErrorDetail): void {
     const call = this.events.inFlight;
     if (call !== null) this.reject(call, detail);

@@ -23,7 +23,7 @@ interface Encoded {
   readonly body: Body | null;
   readonly rpc: Rpc;
   readonly messages: readonly Buffer[];
-  /** This is the HTTP request of a unary call, for as long as it is made from the same `source`. */
+  /** `unary` caches the HTTP request of a unary call. It is reused while the gRPC request is still `source`. */
   unary: PreparedRequest | null;
   source: PreparedRequest | null;
 }
@@ -31,16 +31,16 @@ interface Encoded {
 export class GrpcDriver implements Driver {
   /** The HTTP/2 driver is shared, so the gRPC driver does not close it. */
   readonly #http2: Driver;
-  /** Caches the last encoded messages of each step, because a step without variables always sends the same. */
+  /** Caches each step's last encoded messages, because a step without variables always sends the same ones. */
   readonly #encoded = new WeakMap<object, Encoded>();
-  /** The services are kept by the `protos` of their plan, so that each run asks the target anew. */
+  /** Services found by server reflection. The key is the plan's `protos`, so each run asks the target again. */
   readonly #reflected = new WeakMap<object, Map<string, ReflectedService>>();
 
   constructor(http2: Driver) {
     this.#http2 = http2;
   }
 
-  /** Sends a call. A request body that is text is the message as JSON, and so is a response body that is kept. */
+  /** Sends a call. A string body is the message as JSON. If the response body is kept, it is JSON too. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     if (request.rpc !== undefined) return this.#call(request, sink, request.rpc, nowMs);
     const owner = request.message?.settings?.["reflectedFor"] as object | undefined;
@@ -61,7 +61,7 @@ export class GrpcDriver implements Driver {
         const reason = `not sent: ${misfit[0].join(".")} does not apply, because the method ${misfit[1]}`;
         return new Unsent(errorDetail("other", reason), sink);
       }
-      // The bytes of a file are not copied.
+      // A binary body is an already encoded message from a file, so send it without copying.
       if (typeof body === "object" && body !== null && !isStream && settings.compression === undefined)
         return this.#sendUnary(unaryOf(request, withPrefix(body)), request, sink, rpc, nowMs);
       const messages = encode(body, rpc.request, settings);

@@ -11,24 +11,24 @@ const OK = numberOfCode("OK");
 const NO_BODY = Buffer.alloc(0);
 const NO_STATUS = errorDetail("protocol", "malformed response: no grpc-status");
 
-/** Returns the body of a call that has ended as OK, or the error that makes it fail after all. */
+/** Returns the body of a call whose gRPC status is OK, or an error if the body is invalid. */
 export type ReadBody = (http: Exchange) => Buffer | ErrorDetail;
 
 export class GrpcExchange implements Exchange {
   status: number;
   error: ErrorKind | null;
   body: Buffer = NO_BODY;
-  /** The number of messages that have arrived. */
+  /** The number of response messages that have arrived. */
   messages = 1;
   readonly http: Exchange;
-  /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
+  /** The gRPC code derived by the client. Set if the server sent no code, or sent OK for a call that failed. */
   #derivedCode: number | null = null;
-  /** The server's code is read several times for each call. */
+  /** Caches the server's `grpc-status`, which is read several times per call. */
   #sentCode: string | null = null;
   /** This is set if the HTTP response is complete but is not a valid gRPC response. */
   #errorDetail: ErrorDetail | null = null;
 
-  /** `ownCode` is given if the client has ended the call. */
+  /** `ownCode` is the code to report if the client ended the call itself. */
   constructor(http: Exchange, expectedCodes: readonly number[] | undefined, read: ReadBody, ownCode?: GrpcCode) {
     this.http = http;
     this.status = http.status;
@@ -38,7 +38,7 @@ export class GrpcExchange implements Exchange {
     else code = http.error === null ? this.#readResponse(read) : codeOfError(http.error, http.resetCode);
     if (code === null) return;
     this.#derivedCode = numberOfCode(code);
-    // A gRPC client sees only the code, so a timeout or a reset is no failure if the step expects its code.
+    // Timeouts and resets have gRPC codes too. They are not failures if the step expects that code.
     if (expectedCodes?.includes(this.#derivedCode) === true) this.error = null;
     if (this.error === null) this.status = statusOfCode(this.#derivedCode);
   }
@@ -128,7 +128,7 @@ export class GrpcExchange implements Exchange {
     if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
     if (name === "grpc-status" && this.#sentCode !== null) return this.#sentCode;
     const value = this.http.header(name) ?? this.http.trailer?.(name) ?? null;
-    // This is the only metadata value that gRPC percent-encodes.
+    // `grpc-message` is the only metadata value that gRPC percent-encodes.
     return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
   }
 }

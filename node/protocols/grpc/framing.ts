@@ -12,8 +12,8 @@ import { KeptBody } from "../http/body.ts";
 
 export const PREFIX_BYTES = 5;
 /**
- * A response message is decoded for a plan only up to this size, which takes a second in the worst case. The official
- * gRPC clients accept 4 MiB, but they do not convert messages to JSON.
+ * The largest response message that is decoded for a plan. Decoding this much can take a second. The official gRPC
+ * clients accept 4 MiB, but they do not convert messages to JSON.
  */
 export const MAX_DECODED_BYTES = 1024 * 1024;
 
@@ -38,7 +38,7 @@ export function framed(plain: Uint8Array, compression?: CallSettings["compressio
   return bytes;
 }
 
-/** Returns the HTTP request of a unary call. The fields are named, because spreading an object takes longer. */
+/** Returns the HTTP request of a unary call. Fields are copied one by one because object spread is slower. */
 export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
   const { method, origin, path, headers, traceparent, timeoutMs, keepHeaders, step, http, network } = request;
   return {
@@ -59,12 +59,12 @@ export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
 
 /** Says why a message, with its variables filled in, could not be encoded. */
 export function invalidMessage(error: unknown): ErrorDetail {
-  // The JSON parser quotes its input, and protobufjs puts a dot in front of type names.
+  // Hide JSON.parse's message, which quotes the input. Strip the dot that protobufjs puts before type names.
   const flaw = error instanceof SyntaxError ? "not JSON" : withoutValues((error as Error).message.replace(/^\./, ""));
   return errorDetail("other", `not sent: invalid gRPC message: ${flaw}`);
 }
 
-/** Returns the message of a frame that is known to be whole, decompressed if need be. */
+/** Returns the message in a complete frame, decompressing it if needed. */
 function unframed(frame: Buffer, response: Exchange, maxBytes: number): Buffer | ErrorDetail {
   const message = frame.subarray(PREFIX_BYTES);
   if (message.length > maxBytes) return TOO_LARGE;
@@ -94,7 +94,7 @@ export function jsonOf(message: Buffer, type: MessageType): string | ErrorDetail
   }
 }
 
-/** Splits the body of a stream into messages. An incomplete one counts towards the thread's budget for bodies. */
+/** Splits a stream's body into messages. A partial message counts towards the thread's memory limit for bodies. */
 export class MessageReader {
   readonly #maxBytes: number;
   #partial: KeptBody | null = null;
@@ -107,7 +107,7 @@ export class MessageReader {
     return this.#partial !== null;
   }
 
-  /** A message is valid only while `take` runs. Reading stops at the first error, which `take` may return too. */
+  /** Passes each complete message to `take`, which must not keep it. Stops at the first error, including `take`'s. */
   read(response: Exchange, piece: Buffer, take: (message: Buffer) => ErrorDetail | null): ErrorDetail | null {
     for (let at = 0; at < piece.length;) {
       const kept = this.#partial?.bytes();

@@ -1,4 +1,4 @@
-// Sends the messages of a step on a stream at the step's pace, collects the responses, and applies the step's bounds.
+// Runs a plan step's gRPC stream: paces its messages, collects responses, and stops at its count or duration.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -17,14 +17,14 @@ export class PlannedStream implements StreamUser {
   readonly #rpc: Rpc;
   readonly #settings: CallSettings;
   readonly #messages: readonly Uint8Array[];
-  /** This holds the JSON of the responses, and is null if no check or capture reads them. */
+  /** The responses as JSON, or null if no check or capture reads them. */
   readonly #json: KeptBody | null;
   #total: number;
   #dueMs = 0;
   #pause: NodeJS.Timeout | undefined;
   #bound: NodeJS.Timeout | undefined;
 
-  /** The messages are framed. */
+  /** Each of `messages` must already have its gRPC length prefix. */
   constructor(request: PreparedRequest, sink: Sink, rpc: Rpc, messages: readonly Uint8Array[]) {
     this.#rpc = rpc;
     this.#settings = request.message?.settings ?? {};
@@ -47,7 +47,7 @@ export class PlannedStream implements StreamUser {
     if (intervalMs !== undefined) {
       const nowMs = monotonicMs();
       if (nowMs < this.#dueMs) return this.#pauseFor(this.#dueMs - nowMs);
-      // A late timer is made up for, but a longer delay is not, so that a stream never sends a burst.
+      // Catch up on a delay of under half an interval, but not on a longer one, so that no burst is sent.
       this.#dueMs = (nowMs - this.#dueMs < intervalMs / 2 ? this.#dueMs : nowMs) + intervalMs;
     }
     return this.#messages[sent % this.#messages.length]!;
@@ -88,7 +88,7 @@ export class PlannedStream implements StreamUser {
     return "wait";
   }
 
-  /** A server that has not even sent its headers has not answered, so that call is left to its timeout. */
+  /** Ends the stream when `durationMs` is up. If the server has sent no headers yet, the call may still time out. */
   #onTimeUp(): void {
     this.#total = 0;
     if (this.#rpc.responseStream) this.stream.cancelOnceAnswered();

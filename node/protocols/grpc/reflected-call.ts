@@ -1,5 +1,5 @@
-// Holds the calls of a plan back until server reflection has provided their types. A load thread asks once for each
-// service of a target, with the connection settings and the metadata of the first call.
+// Delays a plan's gRPC calls until server reflection has provided their types. Each load thread asks once per target
+// and service, using the connection settings and metadata of the first call.
 
 import type { Root } from "protobufjs";
 import { monotonicMs } from "../../engine/base/clock.ts";
@@ -11,7 +11,7 @@ import { didYouMean } from "../../plan/syntax/suggest.ts";
 import { Reflection, REFLECTION_PATHS, UNIMPLEMENTED } from "./reflection.ts";
 import { GrpcStream } from "./stream.ts";
 
-/** After a failure, the calls fail with the same reason for this long before the target is asked again. */
+/** After reflection fails, calls fail with the same error for this long. Then the target is asked again. */
 const RETRY_MS = 1000;
 const NO_SINK: Sink = { onSettled() {}, mayBegin: () => false, onDeferred() {} };
 
@@ -86,7 +86,7 @@ export class ReflectedService {
 
   #fail(exchange: Exchange, isUnknown: boolean): void {
     const reason = isUnknown ? "the target does not offer it; list .proto files under protos" : exchange.reason();
-    // The calls that waited were not sent, so they cannot have met a closed idle connection.
+    // The waiting calls were never sent, so "idle_close" (a closed idle connection) cannot apply to them.
     const kind = exchange.error === "idle_close" ? "reset" : (exchange.error ?? "other");
     this.#failure =
       kind === "blocked"

@@ -10,7 +10,7 @@ import { numberOfCode } from "../../plan/schema/grpc-codes.ts";
 import { framed, WRONG_TYPE } from "./framing.ts";
 import type { GrpcStream, StreamUser } from "./stream.ts";
 
-/** The second path is tried if the target does not implement the first. Both have the same messages. */
+/** The paths of reflection v1 and v1alpha, tried in this order. Both versions use the same messages. */
 export const REFLECTION_PATHS = ["v1", "v1alpha"].map(
   (version) => `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
 );
@@ -18,7 +18,7 @@ export const UNIMPLEMENTED = String(numberOfCode("UNIMPLEMENTED"));
 
 /** Building the types blocks a load thread for about a second at this size. Google's largest APIs stay below it. */
 const MAX_DESCRIPTOR_BYTES = 8 * 1024 * 1024;
-/** A target could otherwise keep the stream going with ever new imports. */
+/** Limits the reflection requests, because a target could keep naming new imports forever. */
 const MAX_QUESTIONS = 10_000;
 const TOO_LARGE = errorDetail("too_large", "the target's descriptors exceed 8 MiB or 10,000 files");
 
@@ -44,13 +44,13 @@ interface Answer {
   readonly refusal: { readonly message: string } | null;
 }
 
-/** Returns the types that were built for answers with this digest before, or else builds them. */
+/** Returns the cached types for reflection answers with this digest, or calls `build` if there are none. */
 type RootCache = (digest: string, build: () => Root) => Root;
 
-/** Asks one question at a time, for the files of the services and then for each import that has not arrived. */
+/** Sends one reflection request at a time: first for the services' files, then for each missing import. */
 export class Reflection implements StreamUser {
   stream: GrpcStream | null = null;
-  /** This is set once the stream has ended as OK. */
+  /** The target's types. Null until the stream has ended with status OK. */
   root: Root | null = null;
   readonly #service: string | null;
   readonly #open: Question[];
@@ -60,7 +60,7 @@ export class Reflection implements StreamUser {
   #asked: Question | null = null;
   #sizeBytes = 0;
 
-  /** Without a `service`, all that the target lists are asked for. */
+  /** If `service` is null, asks for every service that the target lists. */
   constructor(service: string | null, cached: RootCache = (_, build) => build()) {
     this.#cached = cached;
     this.#service = service;
@@ -82,7 +82,7 @@ export class Reflection implements StreamUser {
     this.#digest.update(message);
     try {
       const { files, services, refusal } = ANSWER.decode(Buffer.from(message)) as unknown as Answer;
-      // A missing import may hold only options, and a listed service may have no descriptor. Neither need matter.
+      // Only a refusal of `#service` is fatal. Other missing imports or services may never be needed.
       if (refusal !== null && this.#asked?.symbol === this.#service)
         return errorDetail("other", `the target does not know the service ${this.#service}`);
       for (const { name } of services?.services ?? []) this.#open.push({ symbol: name });

@@ -24,8 +24,8 @@ const BY_RESET_CODE: Readonly<Record<number, GrpcCode>> = {
 };
 
 /**
- * Errors of the generator itself, such as a refused target or a lack of ports, have no code. A plan that expects a code
- * must not be able to pass because of them.
+ * Errors of the load generator itself, such as a blocked target or running out of ports, get no gRPC code. Otherwise
+ * such an error could satisfy a plan that expects the code.
  */
 const BY_ERROR_KIND: Readonly<Partial<Record<ErrorKind, GrpcCode>>> = {
   timeout: "DEADLINE_EXCEEDED",

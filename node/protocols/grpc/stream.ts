@@ -6,14 +6,14 @@ import type { Duplex, Http2Request, OpenBody } from "../http/h2/duplex.ts";
 import { GrpcExchange } from "./exchange.ts";
 import { CUT_SHORT, MessageReader } from "./framing.ts";
 
-/** Without a lease, a stream with a message to send looks again after this time. */
+/** While the agent has no lease, a stream checks at this interval whether it may send again. */
 const LEASE_POLL_MS = 20;
 
-/** The side of a stream that decides what is sent, and reads what arrives. */
+/** The code that uses a stream: it supplies the messages to send and reads those that arrive. */
 export interface StreamUser {
   /** Returns the next framed message, "end" if there is none, or "wait" if `resume` will be called later. */
   next(): Uint8Array | "end" | "wait";
-  /** The bytes are valid only during the call. An error ends the stream. */
+  /** `message` is valid only until this method returns. Returning an error ends the stream. */
   onMessage(message: Buffer): ErrorDetail | null;
   /** Returns the body of the exchange for a stream that has ended as OK, or the error that makes it fail. */
   result(): Buffer | ErrorDetail;
@@ -61,7 +61,7 @@ export class GrpcStream implements Call, Duplex, Sink {
     return this;
   }
 
-  /** Sends what the user has, unless a message is still on its way out. */
+  /** Sends the next message of the `StreamUser`, unless the previous one is still being written. */
   resume(): void {
     const body = this.#body;
     if (body === null || body.isEnded || this.#isWriting || this.#isClosed || this.#poll !== undefined) return;
@@ -79,7 +79,7 @@ export class GrpcStream implements Call, Duplex, Sink {
     body.write(next, false);
   }
 
-  /** Cancels the stream, and reports it with this code unless the user's result is an error. */
+  /** Cancels the stream and reports it with `code`. For "OK", an error from `StreamUser.result` takes priority. */
   cancel(code: "OK" | "CANCELLED"): void {
     if (this.#isClosed) return;
     const http = this.abort();

@@ -1,5 +1,5 @@
-// Keeps one client's connections to the brokers of a Kafka cluster, and knows which broker leads which partition.
-// The library's producer and consumer dial whatever a broker advertises, so only its connections and requests are used.
+// Keeps one client's connections to a Kafka cluster, and tracks each partition's leader. The library's producer and
+// consumer would connect to any address that a broker advertises, so only its low-level API is used.
 
 import type { LookupAddress } from "node:dns";
 import { type Socket, isIP } from "node:net";
@@ -15,14 +15,14 @@ import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";
 
-/** The step's own timeout ends a request. The library's only notices a broker that has stopped answering a subscriber. */
+/** Steps have their own timeouts. The library's timeout only detects a broker that stops answering a subscriber. */
 const MIN_REQUEST_TIMEOUT_MS = 30_000;
 const TIMEOUT_MARGIN_MS = 1000;
-/** Leaders are looked up again after this time, as in the Java client, so that new partitions get their share. */
+/** Leaders are looked up again after this time, as in the Java client, so that new partitions also get messages. */
 const MAX_METADATA_AGE_MS = 300_000;
-/** A client remembers the leaders of this many topics, and beyond that asks again. */
+/** How many topics' leaders a client caches. The cache is cleared when it is full. */
 const MAX_TOPICS = 1_000;
-/** A broker that creates a topic on first use calls it unknown for a moment, so a new client asks several times. */
+/** A topic that the broker creates on first use is briefly reported as unknown, so the lookup is retried. */
 const CREATION_ATTEMPTS = 10;
 const CREATION_PAUSE_MS = 100;
 
@@ -34,7 +34,7 @@ export interface Leader extends Address {
   readonly key: string;
 }
 
-/** The leader of each partition, by its number. A partition has none while one is being elected. */
+/** The leader of each partition, indexed by partition number. Undefined while a leader is being elected. */
 export type Leaders = readonly (Leader | undefined)[];
 
 export interface ClusterEvents {
@@ -79,12 +79,12 @@ export class Cluster {
       connectTimeout: timeoutMs + TIMEOUT_MARGIN_MS,
       requestTimeout: Math.max(MIN_REQUEST_TIMEOUT_MS, timeoutMs + TIMEOUT_MARGIN_MS),
       tlsServerName: false,
-      // A login that expires is renewed before the next request, and so behind the lease gate.
+      // Renew an expiring login only before the next request, so nothing is sent without a lease.
       ...(sasl === null ? {} : { sasl: { ...sasl, lazyReauthentication: true } }),
     };
   }
 
-  /** Connects to the broker that the target names. */
+  /** Connects to the bootstrap broker, which is the one in the target's URL. */
   async open(origin: string): Promise<void> {
     const { target, serverName, addresses } = this.#endpoint;
     await this.#connect(new URL(origin).host, target, serverName, addresses.lookup);
@@ -132,8 +132,8 @@ export class Cluster {
   }
 
   /**
-   * An advertised address is treated like a target: `hosts` may replace it, and the allow-list judges the result. A
-   * connection that reads a topic is used for nothing else.
+   * Returns a connection to `leader`. Its advertised address is treated like a target: `hosts` may replace it, and the
+   * allow-list checks the result. With `readTopic`, the connection is reserved for reading that topic.
    */
   async connectionTo(leader: Leader | undefined, readTopic?: string): Promise<Connection> {
     if (leader === undefined) throw NO_LEADER;
@@ -145,13 +145,13 @@ export class Cluster {
         this.#connections.get(key) ?? (await this.#connect(key, mapped(network?.hosts, leader), name, guard.lookup))
       );
     } catch (error) {
-      // The kind `blocked` would blame the plan's target, which is allowed, and would not show this address.
+      // Report "blocked" as "refused". "blocked" would blame the plan's target and hide the broker's address.
       const { kind, reason } = kafkaErrorOf(error);
       throw new RequestError(kind === "blocked" ? "refused" : kind, `${reason} (advertised broker ${leader.key})`);
     }
   }
 
-  /** The library gets only IP addresses that the guard has allowed, so it resolves nothing itself. */
+  /** Resolves the host first, so that the library gets only IP addresses that the guard has allowed. */
   async #connect(
     key: string,
     { host, port }: Address,
@@ -173,7 +173,7 @@ export class Cluster {
       if (this.#isClosed) throw ENDED;
       const tls = this.#endpoint.isTls ? { tls: tlsOptionsOf(this.#endpoint, name) } : {};
       const connection = new Connection(this.#clientId, { ...this.#options, ...tls });
-      // The request that a socket error interrupts reports it.
+      // Ignore socket errors here. The interrupted request reports them.
       connection.on("error", () => {});
       const connecting = connection.connect(addresses[i]!, port);
       const hasReached = this.#watch(key, connection);
@@ -190,7 +190,7 @@ export class Cluster {
     }
   }
 
-  /** Returns a function that tells whether the socket has connected. */
+  /** Listens to the socket's events. Returns a function that tells whether the socket has connected. */
   #watch(key: string, connection: Connection): () => boolean {
     const { socket } = connection;
     let connectedMs = 0;
@@ -199,9 +199,9 @@ export class Cluster {
     socket.once("secureConnect", () => this.#events.onSecure(monotonicMs() - connectedMs));
     socket.once("close", () => {
       const wasOpen = this.#connections.get(key) === connection && this.#connections.delete(key);
-      // The library keeps waiting for a socket that is destroyed while it connects, until it sees this event.
+      // If the socket is destroyed while connecting, the library keeps waiting until it sees "close".
       if (!wasOpen) connection.emit("close");
-      // Closing the connection is the only way for a broker to refuse a record that asks for no acknowledgement.
+      // The leaders may be stale: with acks=0, a broker refuses a record by closing the connection.
       this.forgetLeaders();
       this.#events.onSocketClosed(socket, wasOpen && this.#connections.size === 0);
     });

@@ -1,4 +1,4 @@
-// Words the errors of the Kafka library, which wraps the cause of a failure in several layers.
+// Translates the errors of the Kafka library, which wraps the cause of a failure in several layers.
 
 import { CLOSED, type ErrorDetail, errorDetail, PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
 import { RequestError, errorOf } from "../../engine/base/outcome.ts";

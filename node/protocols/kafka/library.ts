@@ -1,5 +1,5 @@
-// Loads only those parts of the Kafka library that are used. Its main module also loads the clients and the schema
-// registries, which takes half as long again, so this names the files of the pinned version.
+// Loads only the needed files of the pinned Kafka library. Its main module also loads the clients and the schema
+// registries, which takes 50% longer.
 
 import { createRequire } from "node:module";
 import { isIP } from "node:net";
@@ -18,8 +18,8 @@ export type FetchResponse = Kafka.fetchV11.FetchResponse;
 type Bind = (address: string, port: number, flags: number) => number;
 
 /**
- * Makes a connection come from `source`, or fail as Node's `localAddress` would. The library passes no such option on,
- * so this binds the socket's handle. It must follow `connect()` at once, because Node dials in the next tick.
+ * Binds a connection to the local address `source`, like Node's `localAddress` option, which the library does not pass
+ * on. Call this right after `connect()`, because Node starts connecting in the next tick.
  */
 export function bindSource({ socket }: Connection, source: string, destination: string): void {
   const { _handle: handle } = socket as unknown as { _handle: Record<"bind" | "bind6", Bind> };

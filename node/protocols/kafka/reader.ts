@@ -20,11 +20,11 @@ const NO_BYTES = Buffer.alloc(0);
 export class Reader {
   readonly #topic: string;
   readonly #receive: (payload: Uint8Array) => void;
-  /** The next offset of each partition. They outlast a connection, so that a subscriber goes on where it was. */
+  /** The next offset of each partition. Kept across reconnects, so that a subscriber resumes where it stopped. */
   readonly #offsets = new Map<number, bigint>();
-  /** The topic had this many partitions when the subscription began. All records of later ones are new. */
+  /** The number of partitions when the subscription began. Partitions added later are read from their start. */
   readonly #firstPartitions: number;
-  /** The broker may no longer have the offsets of these partitions. */
+  /** Partitions whose saved offset may be out of range on the broker. */
   readonly #doubtful = new Set<number>();
 
   constructor(topic: string, partitions: number, receive: (payload: Uint8Array) => void) {
@@ -33,7 +33,7 @@ export class Reader {
     this.#receive = receive;
   }
 
-  /** Finds where to go on in those partitions that have no valid offset. */
+  /** Looks up the offset to read from, for each of `partitions` that has no valid offset. */
   async seek(leader: Connection, partitions: readonly number[]): Promise<void> {
     const unknown = partitions.filter((partition) => !this.#offsets.has(partition) || this.#doubtful.has(partition));
     const ends = await this.#offsetsAt(leader, unknown, LATEST);
@@ -46,7 +46,7 @@ export class Reader {
     }
   }
 
-  /** The broker has deleted records, so the next `seek` moves these partitions to the nearest offset that it has. */
+  /** Call this after OFFSET_OUT_OF_RANGE. The next `seek` moves these partitions to the nearest valid offset. */
   doubt(partitions: readonly number[]): void {
     for (const partition of partitions) this.#doubtful.add(partition);
   }

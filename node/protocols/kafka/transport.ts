@@ -1,4 +1,4 @@
-// Produces and reads Kafka records for one VU. Each record is one request, and it is never sent again.
+// Produces and reads Kafka records for one VU. Each record is sent in its own request, and is never retried.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { MessageRecord } from "@platformatic/kafka";
@@ -19,8 +19,8 @@ import { UnsupportedVersion, apiOf } from "./versions.ts";
 type Receive = (payload: Uint8Array) => void;
 
 /**
- * A subscriber looks for new partitions this often. The Java client's five minutes would outlast most runs, and a
- * shorter time adds requests that the plan has not asked for.
+ * How often a subscriber looks for new partitions. The Java client's five minutes is longer than most runs, and a
+ * shorter interval adds requests that the plan did not ask for.
  */
 const PARTITION_CHECK_MS = 2000;
 
@@ -30,12 +30,12 @@ const BEHIND_PROXY = errorDetail("other", "not sent: Kafka cannot pass through a
 const BAD_TOPIC = errorDetail("other", "not sent: the topic is not a valid Kafka topic name");
 const NO_PARTITION = new RequestError("refused", "UNKNOWN_TOPIC_OR_PARTITION: the topic has no such partition");
 
-/** A subscription has the same function on each of its connections, which therefore identifies it. */
+/** The reader of each subscription. The key is its `receive` callback, which stays the same across reconnects. */
 const readers = new WeakMap<Receive, Reader>();
 
 export const KAFKA_TRANSPORTS: Transports = {
   tlsSchemes: ["kafka+tls:"],
-  // Order holds only within a partition.
+  // Kafka keeps messages in order only within a partition.
   reorders: true,
   unsendable({ message, network }) {
     if ((network?.proxy ?? null) !== null) return BEHIND_PROXY;
@@ -46,7 +46,7 @@ export const KAFKA_TRANSPORTS: Transports = {
 
 class KafkaTransport extends LibraryTransport {
   readonly #cluster: Cluster;
-  /** The first turn is random, or all VUs would begin with the same partition. */
+  /** The round-robin counter for partitions. It starts at random, or all VUs would begin with the same partition. */
   #turn = Math.floor(Math.random() * 2 ** 20);
 
   constructor(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest) {
@@ -115,13 +115,13 @@ class KafkaTransport extends LibraryTransport {
     apiOf(connection, "Produce")(connection, acks, Math.ceil(call.request.timeoutMs), [record], {}, (error) => {
       if (error !== null) this.#fail(call, error);
       else if (acks !== 0) this.acknowledge(call);
-      // The library calls back before it returns, and an iteration that ended there would start the next one within it.
+      // With acks=0 this callback is synchronous. Defer `done`, or iterations would start each other recursively.
       else queueMicrotask(() => whenWritten(connection.socket, done));
     });
     if (acks !== 0) done();
   }
 
-  /** A broker that has answered with an error code is still usable. Any other failure makes the client start afresh. */
+  /** Fails the call. The client stays open after a Kafka error code or our own refusal, and otherwise reconnects. */
   #fail(call: MessageCall, error: unknown): void {
     this.#cluster.forgetLeaders();
     const isOurRefusal = error === NO_PARTITION || error === NO_LEADER || error instanceof UnsupportedVersion;
@@ -129,7 +129,7 @@ class KafkaTransport extends LibraryTransport {
     else this.lose(error);
   }
 
-  /** A subscriber has connections of its own, because a broker answers nothing else while it holds a fetch. */
+  /** A subscriber opens its own connections, because a pending fetch blocks other requests on its connection. */
   async #subscribe(call: MessageCall, receive: Receive): Promise<void> {
     const topic = call.request.message!.values!["topic"]!;
     const leaders = await this.#cluster.findLeaders(topic);
@@ -138,7 +138,7 @@ class KafkaTransport extends LibraryTransport {
     for (const partitions of Map.groupBy(leaders.keys(), (partition) => leaders[partition]).values()) {
       if (!this.mayContinue(call)) return;
       const connection = await this.#cluster.connectionTo(leaders[partitions[0]!], topic);
-      // The first fetch comes after this step has ended, too late to tell it that the broker lacks the API.
+      // Throw now if the broker lacks the Fetch API. The first fetch comes too late to fail this step.
       apiOf(connection, "Fetch");
       await reader.seek(connection, partitions);
       shares.set(connection, partitions);
@@ -148,7 +148,7 @@ class KafkaTransport extends LibraryTransport {
     this.#watch(topic, reader, shares).catch(this.lose);
   }
 
-  /** Adds the partitions that a topic gains to those that are read from each connection. */
+  /** Polls for new partitions of the topic, and starts reading each one from its leader. */
   async #watch(topic: string, reader: Reader, shares: Map<Connection, number[]>): Promise<void> {
     let count = [...shares.values()].flat().length;
     for (;;) {
@@ -162,7 +162,7 @@ class KafkaTransport extends LibraryTransport {
           if (partitions.push(count) === 1) this.#read(reader, connection, partitions).catch(this.lose);
         }
       } catch (error) {
-        // A new partition is announced a moment before its leader serves it.
+        // Ignore broker errors and poll again: a new partition is announced just before its leader serves it.
         if (codeOf(error) === undefined && error !== NO_LEADER) throw error;
       }
     }

@@ -1,10 +1,10 @@
-// Chooses the version of each request from those that a broker offers. Services that imitate Kafka, such as Azure Event
-// Hubs, lack the later ones, and close the connection of a client that uses them.
+// Chooses the version of each Kafka request from those that the broker offers. Kafka-compatible services such as Azure
+// Event Hubs lack the newer versions, and disconnect a client that uses them.
 
 import { RequestError } from "../../engine/base/outcome.ts";
 import { type Connection, apis } from "./library.ts";
 
-/** The library gives all versions of a request the same parameters and results. The latest one comes first. */
+/** The supported versions of each request, newest first. The library gives them all the same signature. */
 const VERSIONS = {
   Produce: [apis.produceV7, apis.produceV6, apis.produceV5, apis.produceV4, apis.produceV3],
   Fetch: [
@@ -24,10 +24,10 @@ const VERSIONS = {
 type Name = keyof typeof VERSIONS;
 type Api<N extends Name> = (typeof VERSIONS)[N][0]["api"];
 
-/** A missing API is an error only once it is needed, because a producer can do without Fetch. */
+/** Each connection's chosen APIs. A missing API is an error text, thrown only on use: a producer needs no Fetch. */
 const chosen = new WeakMap<Connection, Readonly<Record<string, Api<Name> | string>>>();
 
-/** Each connection asks, because the brokers of a cluster differ while it is being upgraded. */
+/** Chooses the API versions per connection, because a cluster's brokers differ during an upgrade. */
 export async function negotiate(connection: Connection): Promise<void> {
   const { apiKeys } = await apis.apiVersionsV0.api.async(connection, "", "");
   const entries = Object.entries(VERSIONS).map(([name, versions]) => {
@@ -43,7 +43,7 @@ export async function negotiate(connection: Connection): Promise<void> {
   chosen.set(connection, Object.fromEntries(entries));
 }
 
-/** The connection can still be used for the other APIs. */
+/** The broker has no supported version of one API. The connection can still be used for the other APIs. */
 export class UnsupportedVersion extends RequestError {}
 
 export function apiOf<N extends Name>(connection: Connection, name: N): Api<N> {

@@ -1,4 +1,4 @@
-// Builds the MQTT packets that take more than one call of the library, and checks what goes into them.
+// Builds the MQTT packets that need more than one library call, and validates their contents.
 
 import { generate, writeToStream } from "mqtt-packet";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
@@ -6,7 +6,7 @@ import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.t
 import { sizeOf } from "../../engine/base/request-body.ts";
 import type { MessageSettings, MqttSettings } from "../../plan/types.ts";
 
-/** These are the keys under a scenario's `mqtt` that are no templates. */
+/** The settings under a scenario's `mqtt` key that cannot contain templates. */
 export interface ConnectionSettings {
   readonly version?: "3.1.1" | 5;
   readonly keepAliveSeconds?: number;
@@ -17,7 +17,7 @@ export interface ConnectionSettings {
 
 /** Most client libraries have this default. Some brokers refuse a client without a keep-alive. */
 export const KEEP_ALIVE_SECONDS = 60;
-/** In MQTT 5 a session ends with its connection unless it has an expiry, so `cleanSession: false` sets this one. */
+/** The session expiry for `cleanSession: false`. Without one, an MQTT 5 session ends with its connection. */
 const SESSION_EXPIRY_SECONDS = 3600;
 /** MQTT limits strings such as topics and client ids to this size (MQTT 3.1.1, section 1.5.3). */
 const MAX_STRING_BYTES = 65_535;
@@ -56,7 +56,7 @@ export function connectPacket({ mqtt, settings = {}, values = {} }: MessageSetti
     cmd: "connect",
     protocolId: "MQTT",
     protocolVersion: version === 5 ? 5 : 4,
-    // The library refuses an empty id with a kept session. The broker says what it thinks of the empty id itself.
+    // The library rejects an empty client id unless `clean` is set. Set it, and let the broker judge the id.
     clean: cleanSession || clientId === "",
     clientId,
     keepalive: keepAliveSeconds,

@@ -1,4 +1,4 @@
-// Words the return codes of MQTT 3.1.1 and the reason codes of MQTT 5.
+// Turns the return codes of MQTT 3.1.1 and the reason codes of MQTT 5 into error messages.
 
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
 
@@ -12,7 +12,7 @@ const RETURN_CODES = [
   "not authorized",
 ];
 
-/** Reason codes from this one on are failures (MQTT 5, section 2.4). So is this return code of a SUBACK in 3.1.1. */
+/** Reason codes of 0x80 and above are failures (MQTT 5, section 2.4). In 3.1.1, 0x80 marks a failed SUBACK. */
 export const FIRST_FAILURE = 0x80;
 
 const FAILURES = [

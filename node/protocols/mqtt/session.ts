@@ -1,5 +1,4 @@
-// Holds a client's side of an MQTT session (MQTT 5, section 4.1), and passes each message to the subscriptions that it
-// was sent for.
+// Holds the client's state of an MQTT session (MQTT 5, section 4.1), and routes messages to subscriptions.
 
 import { crc32 } from "node:zlib";
 import type { IPublishPacket } from "mqtt-packet";
@@ -10,9 +9,9 @@ type Receive = (payload: Uint8Array) => void;
 
 const MAX_PACKET_ID = 65_535;
 const MAX_SUBSCRIPTION_ID = 268_435_455;
-/** This many messages of a kept session wait for their `subscribe` step. Further ones are not counted. */
+/** How many messages of a resumed session are buffered until their `subscribe` step. The rest are not counted. */
 const MAX_EARLY_MESSAGES = 10_000;
-/** The copies of a message for overlapping subscriptions look like duplicates if more messages lie between them. */
+/** How many messages `#copies` tracks. A late copy of a message that it has forgotten counts as a duplicate. */
 const MAX_COPIED_MESSAGES = 10_000;
 
 const NO_PAYLOAD = Buffer.alloc(0);
@@ -25,24 +24,24 @@ interface Subscription {
 
 type Message = Pick<IPublishPacket, "topic" | "payload" | "retain" | "dup" | "properties">;
 
-/** The identifier depends only on the filter, because a kept session may have it from another agent or run. */
+/** The id depends only on the filter, because a resumed session may have subscribed on another agent or run. */
 export function subscriptionIdOf(filter: string): number {
   return (crc32(filter) % MAX_SUBSCRIPTION_ID) + 1;
 }
 
 export class Session {
-  /** The number of the latest packet. A kept session must not repeat one that the broker may still hold. */
+  /** The last packet id used. A resumed session must not reuse an id that the broker may still hold. */
   packetId = 0;
-  /** The client has sent these messages of QoS 2, and the broker has neither completed nor refused them. */
+  /** The ids of sent QoS 2 messages that the broker has neither completed nor refused. */
   incompleteIds: number[] = [];
   /** True if the broker may have subscriptions that this client has not made. */
   readonly #isResumed: boolean;
-  /** The latest one comes last. */
+  /** Ordered from oldest to newest. */
   #subscriptions: Subscription[] = [];
-  /** These messages of QoS 2 were received and are not released yet. The broker may repeat them. */
+  /** The ids of received QoS 2 messages that still await their PUBREL. The broker may resend these messages. */
   #unreleased: Set<number> | null = null;
   #early: Message[] = [];
-  /** This counts the copies that have arrived of each stamp that several subscriptions match. */
+  /** For messages that match several subscriptions: how many copies have arrived, keyed by the message's stamp. */
   #copies: Map<string, number> | null = null;
 
   constructor(isResumed: boolean) {
@@ -82,7 +81,7 @@ export class Session {
   #route(message: Message): void {
     const { topic, retain, properties } = message;
     const all = this.#subscriptions;
-    // A retained message was published before the subscription, so its stamp would not time the broker.
+    // Drop a retained message's payload. It predates the subscription, so its stamp would give a false latency.
     const payload = retain ? NO_PAYLOAD : (message.payload as Buffer);
     if (all.length === 1 && !this.#isResumed) return all[0]!.receive(payload);
     const ids = properties?.subscriptionIdentifier;
@@ -94,15 +93,15 @@ export class Session {
     for (const { receive } of due) receive(payload);
   }
 
-  /** A kept session delivers before the steps have subscribed. Only a stamp can show that a message is of this run. */
+  /** Buffers a message that a resumed session delivers before its `subscribe` step. Only stamped ones are kept. */
   #keep({ topic, properties = {} }: Message, payload: Buffer): void {
     const stamp = this.#isResumed && this.#early.length < MAX_EARLY_MESSAGES ? stampTextOf(payload) : null;
     if (stamp !== null) this.#early.push({ topic, payload: Buffer.from(stamp), retain: false, dup: false, properties });
   }
 
   /**
-   * Without identifiers, a broker sends either one copy or one for each subscription (MQTT 5, section 3.3.4), and always
-   * a separate one for a shared subscription. The first copy therefore counts for all that are not shared.
+   * Picks the subscriptions that this copy of a message is for. Without subscription ids, a broker sends one copy in
+   * all or one per subscription (MQTT 5, 3.3.4), plus one per shared one. So the first copy serves all unshared ones.
    */
   #dueOfCopy(matching: Subscription[], payload: Buffer, isResent: boolean): Subscription[] {
     const stamp = stampTextOf(payload);

@@ -17,7 +17,7 @@ import { Session, subscriptionIdOf } from "./session.ts";
 
 const require = createRequire(import.meta.url);
 
-/** At most this much of an incomplete packet is buffered. A broker sends a mere publisher only a few bytes. */
+/** The buffer limit for an incomplete packet. It is small because a client that only publishes receives little. */
 const MAX_PACKET_BYTES = 65_536;
 const MAX_SUBSCRIBED_PACKET_BYTES = 32 * 2 ** 20;
 
@@ -29,7 +29,7 @@ const AWAITING_PINGRESP = timedOut("waiting for the broker's PINGRESP");
 const NOT_MQTT = errorDetail("protocol", "malformed response: not an MQTT packet");
 const SECOND_CONNACK = errorDetail("protocol", "malformed response: a second CONNACK");
 
-/** A client that connects again goes on with its session, if the broker has kept its own side of it. */
+/** Each client's session. A client resumes it after reconnecting if the broker reports `sessionPresent`. */
 const sessions = new WeakMap<object, Session>();
 
 export const MQTT_TRANSPORTS: Transports = {
@@ -40,7 +40,7 @@ export const MQTT_TRANSPORTS: Transports = {
 
 class MqttTransport implements Transport {
   readonly #socket: Socket;
-  /** Packets pass through this, which is the socket itself or a WebSocket on it. */
+  /** The stream that carries the packets: the socket itself, or a WebSocket over it. */
   #stream: Duplex;
   readonly #events: TransportEvents;
   readonly #options: { readonly protocolVersion: 4 | 5 };
@@ -56,7 +56,7 @@ class MqttTransport implements Transport {
   #held: Buffer[] | null = null;
   #keepAlive: NodeJS.Timeout | undefined;
   #hasWritten = false;
-  /** This counts the keep-alive's ticks since a PINGREQ that has no response, and is 0 without one. */
+  /** The number of keep-alive ticks since an unanswered PINGREQ, or 0 if there is no such PINGREQ. */
   #pingTicks = 0;
 
   constructor(endpoint: Endpoint, events: TransportEvents, { message, origin }: PreparedRequest) {
@@ -68,7 +68,7 @@ class MqttTransport implements Transport {
     } = (message!.settings ?? {}) as ConnectionSettings;
     this.#events = events;
     this.#options = { protocolVersion: version === 5 ? 5 : 4 };
-    // A kept session delivers its messages before the client has subscribed again.
+    // Allow large packets at once: a resumed session delivers messages before the client subscribes again.
     if (cleanSession === false) this.#maxPacketBytes = MAX_SUBSCRIBED_PACKET_BYTES;
     this.#stream = this.#socket = openStream(endpoint, events, () => {
       if (origin.startsWith("mqtt+ws")) this.#upgrade(`ws://${new URL(origin).host}${path}`);
@@ -187,12 +187,12 @@ class MqttTransport implements Transport {
     const seconds = properties?.serverKeepAlive ?? keepAliveSeconds;
     if (seconds > 0 && !this.#socket.destroyed)
       this.#keepAlive = setInterval(() => this.#tick(), seconds * 500).unref();
-    // The broker holds the message, and counts it against the client's quota, until it is released (MQTT 5, section 4.4).
+    // Resend PUBREL, or the broker keeps these messages and counts them against our quota (MQTT 5, section 4.4).
     for (const packetId of this.#session.incompleteIds) this.#acknowledge("pubrel", packetId);
     this.#events.onOpen();
   }
 
-  /** Runs twice in each keep-alive period, so the client is never silent for longer than one. */
+  /** Runs twice per keep-alive period, so the client is never silent for more than a whole period. */
   #tick(): void {
     if (this.#pingTicks > 0 && this.#pingTicks++ >= 2) return this.#events.onLost(AWAITING_PINGRESP);
     if (!this.#hasWritten && this.#pingTicks === 0) {
@@ -227,8 +227,7 @@ class MqttTransport implements Transport {
   #onAcknowledgement(packet: Packet): void {
     const { cmd } = packet;
     if (cmd !== "puback" && cmd !== "pubrec" && cmd !== "pubcomp" && cmd !== "suback") return;
-    // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's
-    // QoS.
+    // A repeated PUBREC gets another PUBREL. Any other unexpected acknowledgement breaks the QoS guarantee.
     const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
     if (cmd !== this.#awaited && !isRepeated) {
       return this.#events.onLost(errorDetail("protocol", `malformed response: ${cmd.toUpperCase()} out of turn`));

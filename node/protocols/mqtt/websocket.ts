@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { WebSocket, createWebSocketStream } from "ws";
 
-/** The URL always has the scheme ws, because TLS is the socket's business. */
+/** `url` always has the scheme `ws:`, because `socket` already handles any TLS. */
 export function overWebSocket(socket: Socket, url: string, maxPayload: number): Duplex {
   const options = { createConnection: () => socket, perMessageDeflate: false, maxPayload };
   return createWebSocketStream(new WebSocket(url, "mqtt", options));

@@ -15,7 +15,7 @@ import { Wire, greet } from "./wire.ts";
 
 const nats = createRequire(import.meta.url)("@nats-io/transport-node") as typeof Nats;
 
-/** The step's own timeout must strike first, so the library's is this much longer. */
+/** The library's timeout is this much longer than the step's, so that the step times out first. */
 const TIMEOUT_MARGIN_MS = 1000;
 const NO_RESPONDERS_STATUS = 503;
 
@@ -67,7 +67,7 @@ class NatsTransport extends LibraryTransport {
   #client!: Nats.NatsConnection;
   #inbox: string | null = null;
   #requests = 0;
-  /** Only a message with this subject answers the request in flight, since a request may get several replies. */
+  /** The reply subject of the request in flight. Extra replies to earlier requests have other subjects. */
   #replySubject = "";
 
   constructor(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest) {
@@ -84,7 +84,7 @@ class NatsTransport extends LibraryTransport {
     const { topic, queue } = call.request.message!.values!;
     this.attempt(call, () => {
       const callback = (error: Error | null, message: Nats.Msg): void => {
-        // The library also reports a refusal as a status, which fails this step and leaves the connection open.
+        // Skip a refusal of this subscription. `dispatchStatus` fails the step and keeps the connection open.
         if (error instanceof nats.PermissionViolationError && this.events.inFlight === call) return;
         if (error !== null) return this.lose(error);
         this.countBytes();
@@ -103,7 +103,7 @@ class NatsTransport extends LibraryTransport {
     if (ack === "reply" || ack === "jetstream")
       options.reply = this.#replySubject = `${(this.#inbox ??= this.#openInbox())}.${this.#requests++}`;
     this.#client.publish(message.values!["topic"]!, bufferOf(call.payload), options);
-    // The library writes in a microtask, so the bytes of this message are still to come.
+    // The library writes in a microtask, so it is not too late to register `done` for this message.
     this.#wire.onWritten = done;
     if (ack === "flush") this.#flush(call);
   }
@@ -113,7 +113,7 @@ class NatsTransport extends LibraryTransport {
     const refusals = [AuthorizationError, PermissionViolationError, ProtocolError, UserAuthenticationExpiredError];
     const isRefusal = refusals.some((type) => error instanceof type);
     if (isRefusal) return refusal("-ERR", (error as Error).message);
-    // The library quotes the name of the argument, which would be taken for a value.
+    // Remove the quotes around the argument's name, or `withoutValues` would mask the name.
     if (error instanceof nats.InvalidArgumentError)
       return errorDetail("other", withoutValues(error.message.replaceAll("'", "")));
     return errorOf(error);
@@ -122,7 +122,7 @@ class NatsTransport extends LibraryTransport {
   async #logIn(info: Buffer, { message, timeoutMs }: PreparedRequest): Promise<void> {
     const authenticator = loginOf(message!.values!);
     const wire = (this.#wire = new Wire(this.sockets[0]!, info, this.events));
-    // The factory is global, but `connect` reads it before it first waits.
+    // The factory is global. That is safe because `connect` reads it before its first `await`.
     nats.setTransportFactory({ factory: () => wire });
     this.#client = await nats.NatsConnectionImpl.connect({
       name: "loadswarm",
@@ -131,7 +131,7 @@ class NatsTransport extends LibraryTransport {
       ignoreClusterUpdates: true,
       timeout: timeoutMs + TIMEOUT_MARGIN_MS,
     });
-    // The public iterator of these events would report an error only after the PONG that follows it.
+    // Hook into `dispatchStatus`, because the public `status()` would report an error only after the next PONG.
     (this.#client as Nats.NatsConnectionImpl).protocol.dispatchStatus = (status) => {
       if (status.type !== "error") return;
       if (status.error instanceof nats.PermissionViolationError) this.refuse(this.detailOf(status.error));
@@ -139,7 +139,7 @@ class NatsTransport extends LibraryTransport {
     };
   }
 
-  /** The server answers a PING only after it has processed all that came before. */
+  /** Ends the call after a PING and its PONG, which prove that the server has processed all earlier messages. */
   #flush(call: MessageCall): void {
     this.#client.flush().then(() => this.acknowledge(call), this.lose);
   }

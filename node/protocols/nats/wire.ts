@@ -1,4 +1,4 @@
-// Carries the bytes of the NATS library over a socket of ours, so that the library never resolves or dials an address.
+// Runs the NATS library over our own socket, so that the library never resolves or connects to an address.
 
 import type { Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -12,7 +12,7 @@ import type { Done } from "../broker/transport.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 
-/** The server's greeting lists the addresses of its cluster, which take far less than this. */
+/** Limits the server's INFO line. Even with all the addresses of a cluster, a real one is far shorter. */
 const MAX_INFO_CHARS = 256 * 1024;
 
 const NOT_NATS = errorDetail("protocol", "the target did not greet as a NATS server does");
@@ -20,7 +20,7 @@ const MALFORMED = errorDetail("protocol", "malformed NATS message");
 const NEEDS_TLS = errorDetail("tls", "the server requires TLS, so the target must begin with nats+tls://");
 const NO_TLS = errorDetail("tls", "the target does not speak TLS on this port");
 
-/** Opens a socket, reads the server's INFO line, and then starts TLS if the target has it, as NATS prescribes. */
+/** Opens a socket and reads the server's INFO line. For a TLS target it then starts TLS, as NATS prescribes. */
 export function greet(
   endpoint: Endpoint,
   events: TransportEvents,
@@ -42,7 +42,7 @@ export function greet(
     const beganMs = monotonicMs();
     const secure = connectTls({ ...tlsOptionsOf(endpoint, endpoint.serverName), socket: plain }, () => {
       events.onSecure(monotonicMs() - beganMs);
-      // Whatever followed the INFO line was not protected by TLS.
+      // Pass on only the INFO line. Any bytes after it were not protected by TLS.
       onGreeted(info.subarray(0, text.indexOf("\r\n") + 2));
     });
     secure.on("error", (error) => events.onLost(errorOf(error)));
@@ -56,7 +56,7 @@ export class Wire implements Transport {
   readonly lang = "nats.js";
   readonly version = "3";
   isClosed = false;
-  /** This is called when the operating system has taken the next bytes that the library sends. */
+  /** Called once, when the library's next write has been handed to the operating system. */
   onWritten: Done | undefined;
   readonly #socket: Socket;
   readonly #events: TransportEvents;
@@ -72,7 +72,7 @@ export class Wire implements Transport {
       this.#chunks.push(bytes);
       this.#wake();
     });
-    // The library stops its timers when it learns that the connection has closed.
+    // Tell the library when the socket closes, so that it stops its timers.
     socket.once("close", () => this.discard()).resume();
   }
 

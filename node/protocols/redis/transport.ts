@@ -15,7 +15,7 @@ import { openStream } from "../socket/tcp-transport.ts";
 
 const { Redis, AbstractConnector } = createRequire(import.meta.url)("iovalkey") as typeof Valkey;
 
-/** The arguments are under these keys in the message's values. If there is a value, the payload follows them. */
+/** A Redis command. `argumentKeys` are keys of the message's `values`. If `hasValue`, the payload comes last. */
 interface Command {
   readonly name: string;
   readonly argumentKeys: readonly string[];
@@ -25,7 +25,7 @@ interface Command {
 const NOT_REDIS = errorDetail("protocol", "the reply is not in the Redis protocol");
 const OTHER_NODE = errorDetail("refused", "MOVED: the key belongs to another node of the Redis Cluster");
 
-/** With these options the library sends nothing of its own, and nothing late or twice. */
+/** These options stop the library from sending its own commands, and from queueing or resending ours. */
 const OPTIONS = {
   lazyConnect: true,
   retryStrategy: null,
@@ -35,7 +35,7 @@ const OPTIONS = {
   disableClientInfo: true,
   // Integers arrive as strings and keep all their digits. Strings arrive as buffers.
   stringNumbers: true,
-  // A connection through a proxy has no methods for these two.
+  // Turn both off, because a proxied connection has no `setNoDelay` or `setKeepAlive` method.
   noDelay: false,
   keepAlive: null,
 };
@@ -63,7 +63,7 @@ function jsonOf(reply: unknown): string {
   if (reply === null || typeof reply === "string") return String(reply);
   if (Buffer.isBuffer(reply)) return JSON.stringify(reply.toString());
   if (Array.isArray(reply)) return `[${reply.map(jsonOf).join()}]`;
-  // One command of a transaction can fail, and the library gives the reply to HGETALL as an object.
+  // An Error is a failed command inside a transaction. Any other object is the reply to HGETALL.
   if (reply instanceof Error) return JSON.stringify({ error: reply.message });
   const members = Object.entries(reply as object).map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value)}`);
   return `{${members.join()}}`;
@@ -98,7 +98,7 @@ class RedisTransport extends LibraryTransport {
     if (name === "ParserError") return NOT_REDIS;
     if (name !== "ReplyError") return /^(?:Connection is closed|Stream isn't)/.test(message) ? CLOSED : errorOf(error);
     const [, code = "ERR", text = message] = /^([A-Z]{1,30}) (.*)/s.exec(message) ?? [];
-    // The server repeats the arguments of a command that it does not know, and they differ between requests.
+    // Cut off the arguments that the server echoes for an unknown command. They differ between requests.
     return code === "MOVED" || code === "ASK" ? OTHER_NODE : refusal(code, text.split(", with args", 1)[0]!);
   }
 

@@ -12,16 +12,16 @@ const NO_LINE_END = timedOut("waiting for the line feed that ends the reply");
 
 /** The channel that carries a message. It is notified when the message times out or is aborted. */
 export interface Carrier {
-  /** The error of a message that times out before it is written, or null if the channel is open. */
+  /** The error to report if a message times out while the channel is opening. Null once the channel is open. */
   readonly openingTimeout: ErrorDetail | null;
   abandon(): void;
 }
 
 export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
-  /** A transport sends this in place of the request's body, because it may be generated or stamped. */
+  /** The bytes that the transport sends: the request's body, or a generated or stamped replacement. */
   payload: Body = this.request.body ?? "";
-  /** A message with a stamp has its stream, and a subscription has its subscriber and the receiver of its messages. */
+  /** `stream` is set when publishing a stamped message, and `subscription` is set when subscribing. */
   stream: Stream | null = null;
   subscription: { readonly subscriber: Subscriber; receive(payload: Uint8Array): void } | null = null;
 

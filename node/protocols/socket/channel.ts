@@ -12,17 +12,17 @@ import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";
 import type { Subscriber } from "./ledger.ts";
 
-/** A connection that has lasted this long ends the backoff, even if the target has never replied. */
+/** The backoff is reset once a connection has lasted this long, even if the target never replied. */
 const STABLE_MS = 1000;
 
 /** Opens the connections of one protocol. */
 export interface Transports {
   readonly tlsSchemes: readonly string[];
-  /** True if the messages of one client to one topic routinely overtake each other. */
+  /** True if one client's messages to one topic often arrive out of order, as in Kafka. */
   readonly reorders?: boolean;
   /** Returns why a request cannot be sent, now that its variables have been filled in, or null if it can. */
   unsendable?(request: PreparedRequest): ErrorDetail | null;
-  /** `request` is the first one of the connection, and has its login. No event may be reported before this returns. */
+  /** `request` is the connection's first request and holds the credentials. Must not call `events` synchronously. */
   open(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest): Transport;
 }
 
@@ -49,7 +49,7 @@ export interface Transport {
 export interface TransportEvents {
   /** This generated client id is unique, and the same for all of a VU's connections to the target. */
   readonly clientId: string;
-  /** This object is the same for those connections, so a transport may key by it what has to outlast one. */
+  /** The same object for all of a VU's connections to the target. Use it as a key for state that survives them. */
   readonly client: object;
   /** Called when the TLS handshake is complete, with its duration. */
   onSecure(tlsMs: number): void;
@@ -69,7 +69,7 @@ export interface TransportEvents {
 
 export class Channel implements Carrier, TransportEvents, Renewable {
   isClosed = false;
-  /** The pool's turn count when this channel was last used. */
+  /** The value of the pool's `turns` when this channel was last used. */
   lastUsedTurn = 0;
   readonly #transport: Transport;
   readonly #device: Device;
@@ -83,7 +83,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   #call: MessageCall | null = null;
   /** The bytes received while no message was in flight. They are attributed to the next message. */
   #unsolicitedBytes = 0;
-  /** A connection that subscribes may never send another message, so its latest subscriber counts those bytes. */
+  /** The latest subscriber. It counts bytes that arrive between steps, as no further message may ever be sent. */
   #subscriber: Subscriber | null = null;
 
   constructor(device: Device, open: (events: TransportEvents) => Transport, onClosed: () => void) {
@@ -152,7 +152,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   onReply(): void {
     const call = this.#call;
     this.#call = null;
-    // A transport that has to prepare a message may find that the lease has lapsed, and the call has then ended.
+    // The call may already be settled, if the lease expired while the transport was preparing the message.
     if (call?.isSettled === false) {
       call.stream?.confirm();
       call.subscription?.subscriber.confirm();
@@ -173,7 +173,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   onLost(errorDetail: ErrorDetail): void {
     const call = this.#call;
     if (this.#isOpen && !this.isClosed && monotonicMs() - this.#beganMs > STABLE_MS) this.#device.backoff.succeed();
-    // A target may close each connection after one message, which is no reason to wait.
+    // Some targets close the connection after each message. That is not a failure, so do not back off.
     const isOrderly = call === null && errorDetail.kind === "reset" && this.#hasSent;
     if (isOrderly) this.#device.backoff.succeed();
     this.#close((transport) => transport.destroy(), errorDetail);

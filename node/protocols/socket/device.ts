@@ -1,4 +1,4 @@
-// Holds what one VU keeps about one target from one connection to the next.
+// Holds one VU's state for one target that must survive reconnects.
 
 import { hash } from "node:crypto";
 import { monotonicMs } from "../../engine/base/clock.ts";
@@ -7,7 +7,7 @@ import type { ErrorDetail } from "../../engine/base/error-details.ts";
 import { Backoff } from "./backoff.ts";
 import { Stream, Subscriber } from "./ledger.ts";
 
-/** A VU that publishes to more topics begins a new stream when it returns to one, which hides a gap just there. */
+/** The most topics tracked per VU. A forgotten topic starts a new stream, so a loss at that point goes unseen. */
 const MAX_STREAMS = 1_000;
 
 export class Device {
@@ -19,13 +19,13 @@ export class Device {
   #streams: Map<string, Stream> | null = null;
   #subscribers: Map<string, Subscriber> | null = null;
 
-  /** The key names the run, the scenario and the target. */
+  /** `poolKey` identifies the run, the scenario and the target. */
   constructor(poolKey: string, vu: number) {
     this.#poolKey = poolKey;
     this.#vu = vu;
   }
 
-  /** This client id is the same on any agent that runs the VU. It has 23 characters, the most that every broker takes. */
+  /** The VU's client id, which is the same on every agent. Its 23 characters are the most that all brokers accept. */
   get id(): string {
     return `loadswarm-${hash("sha256", `${this.#poolKey} ${this.#vu}`, "base64url").slice(0, 13)}`;
   }
@@ -50,12 +50,12 @@ export class Device {
     return subscribers.get(topic)!;
   }
 
-  /** The error is null if the VU closed the connection itself. A timeout has already taken time, so it adds no delay. */
+  /** `error` is null if the VU closed the connection. A timeout adds no backoff, because it already took time. */
   onClosed(error: ErrorDetail | null, isReported: boolean): void {
     for (const subscriber of this.#subscribers?.values() ?? []) subscriber.lose();
     if (error === null || error.kind === "timeout") return;
     this.backoff.fail(error, monotonicMs());
-    // Only in this way does a UDP sender learn that nothing listens, or an MQTT client why it was disconnected.
+    // Save the error for the next message. That is how a closed UDP port or an MQTT DISCONNECT gets reported.
     if (!isReported && error.kind === "refused") this.unreported = error;
   }
 

@@ -20,12 +20,12 @@ const SOCKETS: Transports = {
 };
 
 /**
- * A connection is closed if it goes unused while the other connections average this many turns each, because its VU is
+ * An idle connection is closed after this many turns (see `Pool.turns`) per connection of the pool, because its VU is
  * presumably gone. A lower value would close the connections of VUs with long think times.
  */
 const MAX_IDLE_TURNS = 32;
 
-/** A flow that only subscribes finds out within this time that its connection has ended. */
+/** How long a `subscribe` step may pause if already subscribed. A lost connection is noticed within this time. */
 const SUBSCRIBER_PAUSE_MS = 100;
 
 /** The connections from one scenario's VUs to one target. */
@@ -35,7 +35,7 @@ interface Pool {
   /** The channels by VU number, with the least recently used one first. */
   readonly channels: Map<number, Channel>;
   readonly devices: Map<number, Device>;
-  /** A VU with a client certificate of its own has its own endpoint, and so its own TLS session. */
+  /** The endpoints of VUs that have their own client certificate, so that they do not share TLS sessions. */
   readonly ownEndpoints: Map<number, Endpoint>;
   /** The VU that sent last. `turns` counts how often the sending VU has changed. */
   vu: number;
@@ -75,7 +75,7 @@ export class MessageDriver implements Driver {
         return call.skip(sink, subscription.pauses ? SUBSCRIBER_PAUSE_MS : 0);
       const receive = (subscriber.receiver ??= (payload) => {
         subscriber.receive(payload);
-        // An agent without a lease must take no more messages, because another one may already run this VU.
+        // Disconnect if this agent has lost its lease, because another agent may already be running this VU.
         if (!sink.mayBegin() && pool.devices.get(vu) === device) release(pool, vu);
       });
       call.subscription = { subscriber, receive };
@@ -117,7 +117,7 @@ export class MessageDriver implements Driver {
     return { ...endpoint, isTls: endpoint.isTls || this.#transports.tlsSchemes.includes(url.protocol) };
   }
 
-  /** Returns the VU's endpoint for the request's client certificate, and closes a connection that has another one. */
+  /** Returns the VU's endpoint for the request's client certificate. Disconnects if the certificate has changed. */
   #identify({ channels, ownEndpoints }: Pool, vu: number, request: PreparedRequest): Endpoint {
     const known = ownEndpoints.get(vu);
     if (known !== undefined && known.network!.key === request.network!.key) return known;
@@ -175,7 +175,7 @@ export class MessageDriver implements Driver {
   }
 }
 
-/** One topic makes several streams or subscriptions if its steps name different AMQP exchanges or NATS queue groups. */
+/** Returns the key of a stream or subscription: the topic, plus the AMQP exchange or NATS queue group if any. */
 function routeOf({ topic, exchange, queue }: Readonly<Record<string, string>>): string {
   const qualifier = exchange ?? queue;
   return qualifier === undefined ? topic! : `${topic}\0${qualifier}`;

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 
 const fillers = new Map<number, Buffer>();
-/** Plans have few sizes. The limit keeps an agent that runs many plans from collecting them all. */
+/** How many payload sizes are cached. One plan has few, but an agent may run many plans. */
 const MAX_SIZES = 16;
 
 /**

@@ -1,5 +1,5 @@
-// Keeps the delivery ledger of one VU: it stamps what the VU publishes, and times and counts what the VU receives.
-// core/summary/delivery.ts adds what only the whole swarm can know.
+// Tracks message delivery for one VU: stamps the messages that it publishes, and times and counts those that it
+// receives. core/summary/delivery.ts computes the figures that need data from all agents.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { DriverSeries, PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -9,22 +9,22 @@ import { fillerOf } from "./filler.ts";
 import { Sequence } from "./sequence.ts";
 import { STREAM_IDS, type Stamp, readStamp, runTagOf, writeStamp } from "./stamp.ts";
 
-/** A subscriber forgets its oldest stream beyond this number, and then cannot see that stream's next gap. */
+/** The most streams that a subscriber tracks. Beyond it, the oldest is forgotten and its next gap goes unseen. */
 const MAX_STREAMS = 200_000;
 /**
- * A subscriber remembers this many gaps, which take about 8 MB. Beyond that it forgets old ones, and cannot tell whether
- * a message from their time is late or a duplicate.
+ * The most gaps in sequence numbers that a subscriber tracks (about 8 MB). Beyond that it forgets old gaps, and can no
+ * longer tell whether a message that old is late or a duplicate.
  */
 const MAX_GAPS = 100_000;
 /**
- * Where messages may overtake each other, a gap is missing only after this time and twice the longest latency. It
- * outlasts the time in which a Kafka subscriber finds a new partition.
+ * If messages can arrive out of order, a gap counts as missing only after this time or twice the longest latency,
+ * whichever is more. It is longer than a Kafka subscriber takes to find a new partition.
  */
 const MIN_GAP_AGE_MS = 5000;
 
 const BLANK = " ".repeat(STAMP_BYTES);
 
-/** `debug` has no swarm time, but it also has only one process. */
+/** Returns the clock for stamps. `loadswarm debug` has no swarm time, but it is one process, so local time works. */
 function clockOf({ timing }: Sink): () => number {
   return timing === undefined ? monotonicMs : () => timing.clock.nowMs() - timing.startAtMs;
 }
@@ -38,8 +38,8 @@ function newStreamId(): number {
 }
 
 /**
- * The messages of one VU to one topic. A message that failed gives its sequence number to the next one, so that the
- * subscribers do not miss it.
+ * The messages that one VU publishes to one topic. After a failed send, the next message reuses the sequence number, so
+ * that subscribers see no gap.
  */
 export class Stream implements Stamp {
   readonly run: number;
@@ -57,15 +57,15 @@ export class Stream implements Stamp {
     this.#nowMs = clockOf(sink);
   }
 
-  /** Notes the step whose message is next. */
+  /** Sets the series of the step that publishes the next message. */
   use(series: DriverSeries | undefined): this {
     this.#series = series;
     return this;
   }
 
-  /** Returns the payload of a request with a stamp of the present time. */
+  /** Returns the request's payload, stamped with the current time. */
   stamped({ body, message }: PreparedRequest): Buffer {
-    // Out of order, two messages with one number would look like duplicates, so a new stream begins after a failure.
+    // If messages can be reordered, a reused number would look like a duplicate. Start a new stream instead.
     if (!this.#isConfirmed && !this.#isOrdered) {
       this.stream = newStreamId();
       this.sequence = 0;
@@ -90,18 +90,18 @@ export class Stream implements Stamp {
   }
 }
 
-/** One VU's subscription. It outlasts the connection, so that what the VU missed while it reconnected is counted. */
+/** One VU's subscription. It survives reconnects, so that messages missed in between are counted. */
 export class Subscriber {
   /** True while the VU's connection has the subscription. */
   isActive = false;
-  /** Every connection gets the same function for the messages, so a transport may key its position by it. */
+  /** The message callback. It stays the same across reconnects, so a transport can key its read position by it. */
   receiver: ((payload: Uint8Array) => void) | null = null;
-  /** This spaces out the attempts after the broker has refused the subscription. */
+  /** Delays further attempts to subscribe after the broker has refused one. */
   readonly backoff = new Backoff();
   readonly #series: DriverSeries | undefined;
   readonly #run: number;
   readonly #nowMs: () => number;
-  /** Gaps mean nothing if other subscribers take some of the messages. */
+  /** True if other subscribers take some of the messages. Gaps then do not count as missing. */
   readonly #isShared: boolean;
   readonly #isOrdered: boolean;
   readonly #streams = new Map<number, Sequence>();
@@ -171,7 +171,7 @@ export class Subscriber {
       return true;
     }
     const { gaps, missing } = seen;
-    // A subscriber starts on each partition at another moment, so it is not due all that was sent while it joined.
+    // Partitions are joined at different moments, so ignore gaps from before the subscription was confirmed.
     const isNew = seen.add(sequence, atMs, this.#isOrdered ? -Infinity : this.#joinedAtMs);
     this.#judge(seen, missing, nowMs);
     if (this.#gaps + seen.gaps - gaps > MAX_GAPS) seen.forgetOlderHalf();
@@ -179,7 +179,7 @@ export class Subscriber {
     return isNew;
   }
 
-  /** Declares the gaps that are old enough missing, and records the change since the stream had `before` missing. */
+  /** Marks old enough gaps as missing, and records how far `seen.missing` has changed from `before`. */
   #judge(seen: Sequence, before: number, nowMs: number): void {
     seen.giveUp(this.#isOrdered ? Infinity : nowMs - Math.max(MIN_GAP_AGE_MS, 2 * this.#maxLatencyMs));
     if (seen.missing !== before && !this.#isShared) this.#series!.add("messages_missing", seen.missing - before);

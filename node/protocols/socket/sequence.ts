@@ -1,15 +1,15 @@
-// Remembers which sequence numbers of one stream a subscriber has seen, as the gaps between the lowest and the highest.
+// Tracks which sequence numbers of one stream a subscriber has seen, by storing the lowest, the highest and the gaps.
 
 interface Gap {
   first: number;
   last: number;
-  /** The message after the gap was sent at this time. It is null if the subscriber may not be due these messages. */
+  /** When the message after the gap was sent. Null if the gap may date from before the subscription. */
   readonly atMs: number | null;
   isMissing: boolean;
 }
 
 export class Sequence {
-  /** This counts the messages that have been given up and have not arrived since. */
+  /** The number of messages that `giveUp` has declared missing and that have not arrived since. */
   missing = 0;
   #lowest: number;
   #highest: number;
@@ -18,7 +18,7 @@ export class Sequence {
   #gaps: Gap[] | null = null;
   /** `giveUp` has dealt with the gaps below this number. */
   #judged = 0;
-  /** The gaps below this number are forgotten. `#forgottenMissing` of their messages are part of `missing`. */
+  /** Gaps below `#floor` were discarded. `#forgottenMissing` is how many of their messages `missing` includes. */
   #floor = 0;
   #forgottenMissing = 0;
 
@@ -31,10 +31,10 @@ export class Sequence {
     return this.#gaps?.length ?? 0;
   }
 
-  /** Returns false for a duplicate. The subscriber is due every message that was sent from `dueFromMs` on. */
+  /** Records a message, and returns false for a duplicate. Only gaps from `dueFromMs` on can count as missing. */
   add(sequence: number, atMs: number, dueFromMs: number): boolean {
     if (sequence < this.#highest) return this.#addLate(sequence);
-    // The same number with a later time follows a message that failed for its publisher and arrived all the same.
+    // The same number with a later time is a new message: the publisher saw a failure and reused the number.
     if (sequence === this.#highest && atMs <= this.#highestAtMs) return false;
     if (sequence > this.#highest + 1) {
       const isDue = this.#highestAtMs >= dueFromMs;
@@ -46,7 +46,7 @@ export class Sequence {
     return true;
   }
 
-  /** Counts the gaps as missing that were sent no later than `untilMs`. */
+  /** Counts a gap as missing if the message after it was sent no later than `untilMs`. */
   giveUp(untilMs: number): void {
     const gaps = this.#gaps;
     if (gaps === null || (gaps.at(-1)?.last ?? -1) < this.#judged) return;
@@ -95,7 +95,7 @@ export class Sequence {
   }
 }
 
-/** Returns the index of the first gap that ends at or after a number. */
+/** Returns the index of the first gap that ends at or after `sequence`. */
 function indexOf(gaps: readonly Gap[], sequence: number): number {
   let [low, high] = [0, gaps.length];
   while (low < high) {

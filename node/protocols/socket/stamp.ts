@@ -13,12 +13,12 @@ export interface Stamp {
 }
 
 const PREFIX = Buffer.from("~ls");
-/** The fields begin at these offsets. They hold 78 billion messages of a stream, and 115 years. */
+/** The offsets of the stamp's fields. The widths allow 78 billion messages per stream, and 115 years. */
 const [RUN, STREAM, SEQUENCE, TIME] = [3, 7, 15, 22];
 
 export const STREAM_IDS = 36 ** (SEQUENCE - STREAM);
 
-/** Returns the number that tells a run's messages from those that earlier runs have left in a queue. */
+/** Hashes a run's id to a number, so that its messages can be told from those that earlier runs left in a queue. */
 export function runTagOf(run: string): number {
   let tag = 0;
   for (let i = 0; i < run.length; i++) tag = (tag * 131 + run.charCodeAt(i)) % (36 ** (STREAM - RUN) - 1);
@@ -45,7 +45,7 @@ export function readStamp(payload: Uint8Array): Stamp | null {
   return Number.isNaN(run + stream + sequence + atMs) ? null : { run, stream, sequence, atMs };
 }
 
-/** Returns the characters of a payload's stamp, which no other message has, or null if it has none. */
+/** Returns the text of a payload's stamp, which is unique to the message. Returns null if there is no stamp. */
 export function stampTextOf(payload: Buffer): string | null {
   if (readStamp(payload) === null) return null;
   const at = payload.indexOf(PREFIX);

@@ -1,4 +1,4 @@
-// Reads server-sent events or lines from an HTTP response while it arrives, until the step's bound is reached.
+// Reads server-sent events or lines from a streaming HTTP response, until the step's event count or duration.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -30,11 +30,11 @@ export class SseDriver implements Driver {
     return new Stream(this.#http, request, sink);
   }
 
-  /** The connections belong to the driver of HTTP. */
+  /** There is nothing to close, because the HTTP driver owns the connections. */
   close(): void {}
 }
 
-/** The body of this exchange is the data of its last event, and its headers `sse-event` and `sse-id` describe that. */
+/** One SSE step as an exchange. Its body and its headers `sse-event` and `sse-id` come from the last event. */
 class Stream extends LastExchange implements Call, Sink {
   readonly #series: DriverSeries;
   readonly #settings: SseSettings;
@@ -119,7 +119,7 @@ class Stream extends LastExchange implements Call, Sink {
     return true;
   }
 
-  /** Returns true if the body ends in a line without a line feed, and that line reaches the step's bound. */
+  /** Takes a last line that has no line feed. Returns true if that line completes the step's event count. */
   #takeLastLine({ error }: Exchange): boolean {
     if (error !== null || !(this.#parser instanceof LineParser)) return false;
     return this.#parser.end().some((event) => this.#take(event, monotonicMs()));
@@ -156,7 +156,7 @@ class Stream extends LastExchange implements Call, Sink {
     if (this.#parser.isTooLarge || (this.#all?.length ?? 0) > MAX_EVENT_CHARS) this.#complete(TOO_LARGE);
   }
 
-  /** Records an event, and returns true if it reaches the step's bound. */
+  /** Records an event, and returns true if the step now has all the events that it waits for. */
   #take(event: ServerEvent, nowMs: number): boolean {
     const { events, type, readsAll } = this.#settings;
     const all = this.#all;
@@ -165,14 +165,14 @@ class Stream extends LastExchange implements Call, Sink {
     else this.#series.observe("sse_time_between_events", nowMs - this.#eventMs);
     this.#event = event;
     this.#eventMs = nowMs;
-    // The tests of the bound look at this event alone.
+    // Clear `#all` for now, so that `matches` sees only this event as the body.
     this.#all = null;
     const isMatch = events !== null && (type === null || type === event.type) && this.sink.matches!(this);
     if (readsAll) this.#all = all === null ? event.data : `${all}\n${event.data}`;
     return isMatch && ++this.#matched === events;
   }
 
-  /** The HTTP client is still parsing, and may find the end of the response in the same read, which keeps its connection. */
+  /** Ends the step in a microtask. If the current read also ends the response, the connection can then be reused. */
   #complete(error: ErrorDetail | null): void {
     this.#state = "complete";
     this.#errorDetail = error;

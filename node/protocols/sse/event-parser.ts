@@ -10,7 +10,7 @@ export interface ServerEvent {
   readonly id: string;
 }
 
-/** A line, and the data of an event, may be this long. A higher limit lets a target take more memory. */
+/** The longest line, and the longest data of an event. A higher limit lets a target use up more of our memory. */
 export const MAX_EVENT_CHARS = 16 * 1024 * 1024;
 
 export class EventParser {
@@ -24,7 +24,7 @@ export class EventParser {
     maxBufferSize: MAX_EVENT_CHARS,
     onId: (id) => (this.#id = id),
     onEvent: ({ event = "message", data }) => this.#events.push({ type: event, data, id: this.#id }),
-    // The standard has a client ignore the other errors, such as an unknown field.
+    // The standard tells clients to ignore all other errors, such as an unknown field.
     onError: ({ type }) => (this.isTooLarge ||= type === "max-buffer-size-exceeded"),
   });
 

@@ -24,7 +24,7 @@ export class LineParser {
   }
 }
 
-/** Servers send blank lines to keep a stream alive. */
+/** Turns lines into events. Blank lines are skipped, because servers send them as keep-alives. */
 function eventsOf(lines: readonly string[]): ServerEvent[] {
   return lines
     .filter((line) => /\S/.test(line))

@@ -9,7 +9,7 @@ export const ROW: Row<"sse"> = {
   hasHttpUrl: true,
   usesCookies: true,
   compile({ message }, { http }) {
-    // Only the built-in clients pass a body on while it arrives.
+    // Force the built-in HTTP client, because the others do not stream the response body.
     const settings = {
       message,
       ...(http === null ? {} : { http: { ...http, client: "own", pipelining: 1 } as const }),

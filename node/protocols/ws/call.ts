@@ -48,7 +48,7 @@ export class WsCall extends HttpCall {
     return this.handshake?.headers ?? [];
   }
 
-  /** Takes over the bytes that the connection has counted since anything last took them. */
+  /** Moves the connection's byte counts to this call, and resets them. */
   takeTraffic(connection: Connection): void {
     this.bytesSent += connection.bytesSent;
     this.bytesReceived += connection.bytesReceived;
@@ -76,20 +76,20 @@ export interface Destination {
 }
 
 export interface OpeningOwner {
-  /** The owner gives the connection its listener, and ends the call when it sees fit. */
+  /** The owner must set the connection's `listener`, and is responsible for ending the call. */
   onOpened(connection: Connection): void;
-  /** The call is about to end without a connection. The error is null if the call was only held back. */
+  /** The call is ending without a connection. `error` is null if the call was deferred, aborted or never sent. */
   onNotOpened(error: ErrorDetail | null): void;
 }
 
-/** Carries a call until its connection is open. */
+/** Handles a call while its connection is being opened. */
 export class Opening implements Opener, Carrier {
   readonly #call: WsCall;
   readonly #owner: OpeningOwner;
   readonly #head: string;
   readonly #connection: Connection;
 
-  /** The handshake is that of `request`, which may belong to an earlier step than the call. */
+  /** Opens a connection for `call`. The handshake is built from `request`, which may be an earlier step's. */
   static start(call: WsCall, request: PreparedRequest, destination: Destination, owner: OpeningOwner): void {
     call.handshake = new Handshake(request, request.message!.settings as unknown as Offer);
     const head = destination.endpoint.refusal ?? call.handshake.encode();

@@ -15,11 +15,11 @@ import { CODES } from "./frames.ts";
 import { SWITCHING_PROTOCOLS } from "./handshake.ts";
 import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, STABLE_MS } from "./limits.ts";
 
-/** These add to a step's own settings what follows from its scenario. */
+/** A step's own settings, plus those derived from its scenario. */
 export type StepSettings = WsSettings & {
   /** True if some step waits without sending, and so may read a message that arrived before it began. */
   readonly keepsUnread: boolean;
-  /** A VU without a schedule waits for the backoff, because it would otherwise count errors as fast as it can. */
+  /** True unless the executor has an arrival rate. A looping VU would otherwise produce errors at full speed. */
   readonly waitsForBackoff: boolean;
   readonly hasTests: boolean;
 };
@@ -37,14 +37,14 @@ export function settingsOf(request: PreparedRequest): StepSettings {
 export class Channel implements Carrier, ConnectionListener, OpeningOwner {
   lastsForVu: boolean;
   readonly #destinationOf: (request: PreparedRequest) => Destination;
-  /** The handshake is that of this step, and the connection's metrics have its tags. */
+  /** The request from which the handshake is built. The connection's metrics get the tags of its step. */
   #opener: PreparedRequest;
   #series: DriverSeries;
   readonly #backoff = new Backoff();
   #timer: NodeJS.Timeout | null = null;
   #connection: Connection | null = null;
   #openingMs = 0;
-  /** This ended the connection while no step was running. The next step reports it. */
+  /** How the connection closed, if that happened between steps. The next step reports it. */
   #closure: Closure | null = null;
   #call: WsCall | null = null;
   /** The call waits for this many more messages. */
@@ -66,7 +66,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     const { request } = call;
     const { sends, messages, closeCode, keep } = settingsOf(request);
     if (keep === "vu") this.lastsForVu = true;
-    // A token in the first step's headers may have changed since the previous iteration.
+    // Keep the newest request for reconnects, because a token in its headers may have changed.
     if (request.step === this.#opener.step) this.#opener = request;
     this.#call = call;
     this.#wanted = messages;
@@ -78,7 +78,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
       return !sends && messages === 0 && closeCode !== null ? this.#fail(NOT_OPEN) : this.#open(call);
     if (!sends && messages > 0 && this.#readUnread(call) && closeCode === null) return this.#succeed();
     this.#closure = null;
-    // A step that has nothing left to do but close is content if the server has already done that in the ordinary way.
+    // If the step only has to close the connection, a normal close by the server counts as success.
     if (!sends && this.#wanted === 0 && closeCode !== null && isOrdinary(closure)) this.#succeed();
     else this.#fail(errorOfClosure(closure));
   }
@@ -94,7 +94,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     this.#timer = null;
     if (this.#connection === null) return TIMED_OUT.connecting;
     const isClosing = this.#isClosing;
-    // A late reply would be mistaken for that of the next message.
+    // Close the connection, or a late reply would be mistaken for the reply to the next message.
     if (isClosing || settingsOf(call.request).sends) this.#leave(CODES.GOING_AWAY);
     if (isClosing) return NOT_CLOSED;
     return this.#wanted === 0 ? TIMED_OUT.sending : this.#hasSkipped ? NO_MATCH : NO_MESSAGE;
@@ -173,7 +173,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     const { body, message } = request;
     const isText = body === null || typeof body === "string";
     const payload = body === null ? fillerOf(message!.sizeBytes!) : typeof body === "string" ? body : bytesOf(body);
-    // What arrived before the message cannot be its reply.
+    // Drop unread messages, because they arrived too early to be the reply to this one.
     if (this.#wanted > 0 && this.#unread.length > 0) this.#dropUnread();
     this.#connection!.send(payload, isText, this.#wanted > 0 ? undefined : (error) => this.#onWritten(call, error));
     if (call.handshake === null) call.writtenMs = monotonicMs();
@@ -186,7 +186,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     else this.onClosed({ code: CODES.ABNORMAL, reason: "", error: errorOf(error) });
   }
 
-  /** Offers the call the messages that arrived before it began, and returns true if it wants no more. */
+  /** Passes buffered messages to the call. Returns true once the call has all the messages that it waits for. */
   #readUnread(call: WsCall): boolean {
     for (let bytes = this.#unread.shift(); bytes !== undefined; bytes = this.#unread.shift()) {
       this.#unreadBytes -= bytes.length;
@@ -199,7 +199,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     this.#unread.length = this.#unreadBytes = 0;
   }
 
-  /** Offers the call a message, and returns true if it wants no more. */
+  /** Passes one message to the call. Returns true if the call now has all the messages that it waits for. */
   #take(call: WsCall, bytes: Buffer, from: number, to: number): boolean {
     const { hasTests } = settingsOf(call.request);
     if (hasTests || call.request.keepBody) call.received = Buffer.copyBytesFrom(bytes, from, to - from);
@@ -210,7 +210,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     return --this.#wanted === 0;
   }
 
-  /** The call has sent and received all that it wants. */
+  /** Ends a call that has sent and received all its messages, or starts the closing handshake if the step asks. */
   #finish(call: WsCall): void {
     const { closeCode } = settingsOf(call.request);
     if (closeCode === null) return this.#succeed();

@@ -41,17 +41,17 @@ export interface Opener {
 }
 
 export interface ConnectionListener {
-  /** The bytes are reused after the call. */
+  /** `bytes` is reused after this method returns, so copy what you keep. */
   onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void;
-  /** A ping has already been answered. */
+  /** Called for a ping or a pong. The connection answers pings itself. */
   onControl(isPing: boolean, payload: string): void;
   /** This is the last event. It is not reported after `leave` or `destroy`. */
   onClosed(closure: Closure): void;
 }
 
-/** All connections of the thread read into this buffer, so an idle one has none of its own. */
+/** All connections of the thread share this read buffer, so that idle connections need no buffer. */
 const readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
-/** Unlike the default list of `openSocket`, this one makes a proxy open a tunnel. */
+/** Passing a protocol list to `openSocket` makes it tunnel through a proxy. Its default list does not. */
 const PROTOCOLS = ["http/1.1"];
 
 const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");
@@ -60,7 +60,7 @@ export const CLOSED_ABRUPTLY = errorDetail("reset", "connection closed without a
 const NOT_CLOSED = timedOut("waiting for the server's close frame");
 
 export class Connection implements FrameSink {
-  /** The owner takes these counts by resetting them. */
+  /** Byte counts. The connection's owner reads them and resets them to zero. */
   bytesSent = 0;
   bytesReceived = 0;
   state: "connecting" | "open" | "closing" | "closed" = "connecting";
@@ -69,7 +69,7 @@ export class Connection implements FrameSink {
   /** This is null before the connection is open and after it has closed. */
   #reader: FrameReader | null = null;
   #isCompressed = false;
-  /** These are dropped once the connection is open, so that an idle one holds little memory. */
+  /** Set to null once the connection is open, so that an idle connection holds little memory. */
   #opening: { readonly handshake: Handshake; readonly opener: Opener } | null;
   #timer: NodeJS.Timeout | null = null;
 
@@ -85,7 +85,7 @@ export class Connection implements FrameSink {
     socket.on("close", () => {
       count.end();
       if (this.#timer !== null) clearTimeout(this.#timer);
-      // Compressed messages that have arrived are still being reported, one in each tick.
+      // Let the reader first deliver the compressed messages that it has queued, one per tick.
       if (this.#reader?.writableLength) setImmediate(() => this.#lose(CLOSED));
       else this.#lose(CLOSED);
     });
@@ -96,7 +96,7 @@ export class Connection implements FrameSink {
     return openingTimeoutOf(this.#socket) ?? AWAITING_UPGRADE;
   }
 
-  /** The operating system has not taken this many bytes yet. */
+  /** The number of written bytes that the operating system has not accepted yet. */
   get backlogBytes(): number {
     return this.#socket.writableLength;
   }
@@ -106,7 +106,7 @@ export class Connection implements FrameSink {
     this.#socket.write(head, "latin1");
   }
 
-  /** Sends a message. `done` hears when the operating system has taken it. */
+  /** Sends a message. `done` is called when the operating system has accepted it. */
   send(payload: string | Uint8Array, isText: boolean, done?: (error?: Error | null) => void): void {
     this.#write(frameOf(isText ? TEXT : BINARY, payload, this.#isCompressed), done);
   }
@@ -123,7 +123,7 @@ export class Connection implements FrameSink {
     this.#limitClosing();
   }
 
-  /** Sends a close frame unless that has been done, and leaves the socket to end by itself. Nothing more is reported. */
+  /** Sends a close frame if none was sent yet, and ends the socket without waiting. No more events are reported. */
   leave(code: number): void {
     if (this.state === "connecting") return this.destroy();
     if (this.state === "closed") return;
@@ -133,7 +133,7 @@ export class Connection implements FrameSink {
     this.#socket.end().unref();
   }
 
-  /** Stops or resumes reading, so that the server has to wait for a listener that is behind. */
+  /** Pauses or resumes reading. This applies backpressure to the server when the listener falls behind. */
   setPaused(isPaused: boolean): void {
     if (isPaused) this.#socket.pause();
     else this.#socket.resume();
@@ -207,7 +207,7 @@ export class Connection implements FrameSink {
       return this.listener!.onClosed({ code: CODES.ABNORMAL, reason: "", error });
     }
     const { handshake, opener } = this.#opening;
-    // The body of a refusal may end with its connection.
+    // A close after the status line is not an error: it may just end the body of a refused upgrade.
     opener.onNotOpened(cause !== CLOSED ? cause : handshake.status === 0 ? CLOSED_EARLY : null);
   }
 }

@@ -13,7 +13,7 @@ import { Channel, settingsOf } from "./channel.ts";
 import type { Connection, ConnectionListener } from "./connection.ts";
 import { httpOriginOf } from "./handshake.ts";
 
-/** A script puts this into the settings of its request, and uses the connection itself once that is open. */
+/** Lets a script take over a connection once it is open. The script passes this in its request's settings. */
 export interface Adopter extends ConnectionListener {
   /** The adopter calls `release` when it is done with the connection. */
   adopt(connection: Connection, release: () => void): void;
@@ -21,7 +21,7 @@ export interface Adopter extends ConnectionListener {
   end(): void;
 }
 
-/** A plan's channels are keyed by the name of their connection, and a script's adopters by themselves. */
+/** One VU's connections. A plan's `Channel` is keyed by its connection name. A script's `Adopter` is its own key. */
 type OfVu = Map<string | Adopter, Channel | Adopter>;
 
 export class WsDriver implements Driver {
@@ -30,7 +30,7 @@ export class WsDriver implements Driver {
   readonly #deadlines = new Deadlines();
   readonly #destinations = new Map<string, Destination>();
   readonly #scenarios = new Map<string, Map<number, OfVu>>();
-  /** Only these scenarios have had connections that last for one iteration, so the others need no search. */
+  /** The scenarios that have had per-iteration connections. `endIteration` skips all other scenarios. */
   readonly #perIteration = new Set<string>();
 
   constructor(guard: TargetGuard, count: OpenCount) {
@@ -109,7 +109,7 @@ export class WsDriver implements Driver {
     });
   }
 
-  /** A WebSocket holds a user's state, so it is never renewed when the addresses of its host change. */
+  /** A WebSocket holds session state, so it is not reconnected when the DNS addresses of its host change. */
   readonly #destinationOf = (request: PreparedRequest): Destination => {
     const { network } = request;
     const origin = httpOriginOf(request.origin);
@@ -125,7 +125,7 @@ export class WsDriver implements Driver {
   };
 }
 
-/** This is apart from its callers, so that the function keeps nothing of the handshake in memory. */
+/** A separate function, so that the returned closure does not keep the caller's handshake in memory. */
 function releaseOf(held: OfVu, adopter: Adopter): () => void {
   return () => void held.delete(adopter);
 }

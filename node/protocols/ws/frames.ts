@@ -86,7 +86,7 @@ export class FrameReader extends Receiver {
     this.on("conclude", this.#onClose).on("error", this.#onError);
   }
 
-  /** The bytes are copied, because `ws` keeps those of an incomplete frame. */
+  /** Copies the bytes, because the buffer is reused and `ws` holds on to the bytes of an incomplete frame. */
   read(bytes: Buffer, from: number, to: number): void {
     if (from < to) this.write(Buffer.from(bytes.subarray(from, to)));
   }

@@ -25,19 +25,19 @@ export interface Offer {
   readonly compresses: boolean;
 }
 
-/** Returns the origin with the scheme of HTTP, by which endpoints and cookies are found. */
+/** Turns a ws or wss origin into http or https, because endpoints and cookies are looked up by HTTP origin. */
 export function httpOriginOf(origin: string): string {
   return origin.replace(/^ws/, "http");
 }
 
 export class Handshake implements ResponseSink {
   status = 0;
-  /** The names and values of the response's headers alternate. */
+  /** The response's headers as a flat list: name, value, name, value, and so on. */
   readonly headers: string[] = [];
   /** This is the start of the body of a response that refuses the upgrade. */
   body: Buffer = Buffer.alloc(0);
   isDone = false;
-  /** The response is malformed, or it accepts the upgrade in a way that the client must reject. */
+  /** Set if the response is malformed, or accepts the upgrade in a way that the client must reject. */
   flaw: ErrorDetail | null = null;
   readonly #request: PreparedRequest;
   readonly #offer: Offer;
@@ -92,13 +92,13 @@ export class Handshake implements ResponseSink {
     );
   }
 
-  /** Reads a piece of the response, and returns the offset at which it ended. Frames may follow there. */
+  /** Parses a piece of the response. Returns the offset where parsing stopped, at which frames may begin. */
   read(bytes: Buffer, to: number): number {
     const parser = this.#parser;
     const end = parser.parse(bytes, 0, to);
     const { parseError } = parser;
     this.isDone = parseError !== null || parser.isEnd || parser.isRefused;
-    // The parser is that of ordinary requests, to which this status is an error.
+    // The ordinary HTTP parser reports status 101 as an error, but here it is the expected response.
     if (parseError === "switching protocols") {
       this.onHead(parser);
       this.flaw = this.#flawOfUpgrade();

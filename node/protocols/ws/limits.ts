@@ -3,17 +3,17 @@
 /** A larger message closes its connection with the code 1009. A higher limit lets a target take more memory. */
 export const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
-/** A message may arrive in this many fragments, and a frame in this many reads. Each piece takes memory of its own. */
+/** The most fragments per message, and the most reads per frame. Each piece takes extra memory. */
 export const MAX_MESSAGE_PIECES = 256 * 1024;
 
 /**
- * A connection of a plan keeps this many unread messages, of this many bytes together, for a later `wait`. Older ones
- * are dropped. Higher limits take more memory for each connection that nobody reads.
+ * The most unread messages, and their total size, that a connection buffers for a later `wait` step. Older messages are
+ * dropped. Higher limits take more memory for each connection that nobody reads.
  */
 export const MAX_UNREAD_MESSAGES = 1000;
 export const MAX_UNREAD_BYTES = 1024 * 1024;
 
-/** This much is kept of the body of a response that refuses the upgrade, as in k6. */
+/** How much of the response body is kept when the server refuses the upgrade. k6 keeps the same amount. */
 export const MAX_REFUSAL_BODY_BYTES = 1024;
 
 /**
@@ -22,7 +22,7 @@ export const MAX_REFUSAL_BODY_BYTES = 1024;
  */
 export const CLOSING_MS = 5000;
 
-/** Pings go unanswered while this many bytes wait to be written, because a target that reads nothing could fill memory. */
+/** Stop answering pings at this many unwritten bytes, or pongs to a target that never reads could fill memory. */
 export const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 /**

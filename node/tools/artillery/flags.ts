@@ -16,11 +16,11 @@ export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS 
   readonly "max-files-size"?: number | null;
   /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
   readonly env?: readonly string[];
-  /** Only `loadswarm artillery` sets this. It judges the run itself, so the plan gets tags for that and no thresholds. */
+  /** Set only by `loadswarm artillery`. It checks `ensure` itself, so the plan gets tags instead of thresholds. */
   readonly command?: {
     /** These files are merged into the first one. */
     readonly moreFiles: readonly string[];
-    /** This replaces the path of a single payload. */
+    /** The `--payload` file. It replaces `config.payload.path` if the test has exactly one payload. */
     readonly payload: string | null;
     /** If true, one user runs in place of the phases. */
     readonly isSolo: boolean;

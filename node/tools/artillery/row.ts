@@ -1,4 +1,4 @@
-// The row of Artillery's files. They run as scripts, unless they are converted to plans of flows.
+// The tool table's row for Artillery files. Such a file runs as a script unless it is converted to a plan.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

@@ -14,7 +14,7 @@ import { type Counter, GROUP_DURATION, type Trend } from "../../metrics/series/s
 import { TREND_BUCKET_OF_ONE } from "../../metrics/series/trend.ts";
 import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 
-/** The field is absent for a run that is not that of an Artillery file. */
+/** Returns `{}` unless the run is of an Artillery file. */
 export function artilleryOf({ readings }: Merged): { artillery?: ArtilleryTotals } {
   if (readings.tableOf(ARTILLERY_SERIES.counter).all.length > 0) return { artillery: ofScript(readings) };
   const tagged = readings.requests.all.filter((row) => tagOf(row, ARTILLERY_ENDPOINT) !== "");
@@ -30,12 +30,12 @@ function ofScript(readings: Readings): ArtilleryTotals {
   return {
     counters: byName(ARTILLERY_SERIES.counter, total),
     rates: byName(ARTILLERY_SERIES.rate, total),
-    // The name is the only tag, so each has one series.
+    // The name is the only tag, so each histogram has exactly one series.
     histograms: byName(ARTILLERY_SERIES.histogram, ([only]) => (only as Trend).sketch),
   };
 }
 
-/** The names that begin with `endpoint.` and `group.` are for the command, which knows the options of the plugins. */
+/** `loadswarm artillery` later rewrites the `endpoint.` and `group.` names, as only it knows the plugins' options. */
 function ofPlan(readings: Readings, tagged: RequestSeries): ArtilleryTotals {
   const requests = tagged.filter((row) => tagOf(row, "protocol") === "http");
   const responses = requests.filter((row) => tagOf(row, "status") !== "0");

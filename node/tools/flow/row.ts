@@ -1,4 +1,4 @@
-// The row of loadswarm's own plans, whose scenarios are flows of steps. A URL becomes such a plan too.
+// The tool table's row for loadswarm's own plans, whose scenarios are flows of steps. A URL becomes such a plan too.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

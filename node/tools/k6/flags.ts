@@ -12,14 +12,14 @@ function specOf(option: Option): OptionSpec & { readonly name: FlagOfRun } {
   return type === "stages" ? { ...withValue, type: "list", default: [] } : { ...withValue, type: "string" };
 }
 
-/** Only scripts use these flags, except that a URL takes the one below too. */
+/** The flags for scripts. A URL accepts only one of them, `NO_CONNECTION_REUSE`. */
 export const SCRIPT_OPTIONS = Object.values(OPTIONS)
   .filter(({ isInRun }) => isInRun)
   .map(specOf);
 
 export const NO_CONNECTION_REUSE = SCRIPT_OPTIONS.find(({ name }) => name === "no-connection-reuse")!;
 
-/** The commands that take scripts share the last of these flags with plans. The duration is in milliseconds. */
+/** The values of `SCRIPT_OPTIONS`, and of the flags that scripts share with plans. `duration` is in milliseconds. */
 export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> & {
   readonly vus?: number | null;
   readonly duration?: number | null;
@@ -32,17 +32,17 @@ export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> & 
   readonly k6?: K6Command;
 };
 
-/** Holds what k6's own command line says about a script. */
+/** The settings that `loadswarm k6` passes to the script loader. */
 export interface K6Command {
   /** The values of k6's flags as they were written, by the flags' names. A flag that can be repeated has a list. */
   readonly flags: Readonly<Record<string, string | readonly string[]>>;
-  /** The options in k6's configuration file, which the script's own override. */
+  /** The options in k6's configuration file. The script's `options` override them. */
   readonly config: { readonly file: string; readonly options: Readonly<Record<string, unknown>> };
-  /** The features that a flag or a variable names, which replace those among the options. */
+  /** The features from --features or K6_FEATURES. If not null, they replace the `features` option. */
   readonly features: readonly string[] | null;
   readonly includesSystemVariables: boolean;
-  /** If true, no one else sees the plan, so a script that computes names may have all variables of the system. */
+  /** True if the plan stays on this machine. A script that computes `__ENV` names then gets all system variables. */
   readonly isLocal: boolean;
-  /** With null, the content says whether the input is an archive. */
+  /** The value of --type. If null, the type is detected from the input's content. */
   readonly type: "js" | "archive" | null;
 }

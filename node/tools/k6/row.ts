@@ -1,4 +1,4 @@
-// The row of k6's scripts.
+// The tool table's row for k6 scripts.
 
 import { createRequire } from "node:module";
 import { isScriptFile } from "../../common/script-file.ts";

@@ -16,7 +16,7 @@ export interface Check {
   readonly isStrict: boolean;
 }
 
-/** @throws LoadswarmError PLAN_INVALID for a bound from a variable that is not set */
+/** @throws LoadswarmError PLAN_INVALID if a check uses an environment variable that is not set */
 export function checksOf({ values, env }: Omit<TestFile, "plan">, io: Io): Check[] {
   const config = mapOf(values["config"]);
   const plugins = mapOf(config["plugins"]);
@@ -74,7 +74,7 @@ export function resultsOf(checks: readonly Check[], aggregate: Period): Result[]
     ...Object.entries({ ...aggregate.counters, ...aggregate.rates }),
     ...statistics,
   ]);
-  // A name may have spaces and operators in it, so the names of the report are found first, the longest before the rest.
+  // Metric names may contain spaces and operators, so quote the known names before parsing, longest first.
   const names = [...values.keys()]
     .filter(Boolean)
     .sort((a, b) => b.length - a.length)

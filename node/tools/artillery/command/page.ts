@@ -1,4 +1,4 @@
-// `loadswarm artillery report` shows Artillery's JSON report, whichever tool wrote it, as loadswarm's HTML page.
+// `loadswarm artillery report` turns a JSON report, written by Artillery or loadswarm, into loadswarm's HTML page.
 
 import { basename, extname } from "node:path";
 import * as v from "valibot";
@@ -14,7 +14,7 @@ import { summaryPage } from "../../../summary/page.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
 import { PERIOD_MS } from "./report.ts";
 
-/** A day of periods with a hundred endpoints stays below this. */
+/** The report of a 24-hour run with a hundred endpoints stays below this size. */
 const MAX_REPORT_BYTES = 500 * 2 ** 20;
 const HINT = "Use a file that `artillery run --output` has written, with Artillery 2 or with loadswarm.";
 
@@ -122,7 +122,7 @@ function summaryOf({ aggregate, intermediate }: v.InferOutput<typeof REPORT>, na
   };
 }
 
-/** The file has neither the conditions of `ensure` nor the exit code, so it can show a failure but never a pass. */
+/** A report holds neither the `ensure` conditions nor the exit code, so it can prove a failure but never a pass. */
 function outcomeOf(unexpected: number): Outcome {
   if (unexpected === 0)
     return {
@@ -134,7 +134,7 @@ function outcomeOf(unexpected: number): Outcome {
   return { result: "failed", exitCode: ARTILLERY_EXIT.expectationFailed, reasons };
 }
 
-/** Returns the entries whose names match, each under the first group of the pattern. */
+/** Returns the entries whose names match `pattern`, with each name replaced by the first capture group. */
 function matching<T>(all: Readonly<Record<string, T>>, pattern: RegExp): [string, T][] {
   return Object.entries(all).flatMap(([name, value]) => (pattern.test(name) ? [[pattern.exec(name)![1]!, value]] : []));
 }
@@ -143,7 +143,7 @@ function sumOf(counters: Period["counters"], pattern: RegExp): number {
   return matching(counters, pattern).reduce((sum, [, count]) => sum + count, 0);
 }
 
-/** A request has failed if it got an error status or, by the code of its error, no response. */
+/** Counts failed requests: those with a 4xx or 5xx status, and those with a network error such as ECONNRESET. */
 function failedOf({ counters }: Period): number {
   return sumOf(counters, /^(http\.codes\.[45]\d\d|errors\.E[A-Z_]+)$/);
 }
@@ -167,7 +167,7 @@ function stepsOf({ counters, summaries }: Period): Summary["steps"] {
   return Object.fromEntries(steps);
 }
 
-/** The first group of the pattern is the endpoint. */
+/** Sums the matching counters by endpoint, which is the first capture group of `pattern`. */
 function sumsByEndpoint(counters: Period["counters"], pattern: RegExp): Map<string, number> {
   const sums = new Map<string, number>();
   for (const [name, count] of matching(counters, pattern)) sums.set(name, (sums.get(name) ?? 0) + count);

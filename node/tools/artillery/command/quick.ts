@@ -1,4 +1,4 @@
-// `loadswarm artillery quick` writes the test that Artillery makes of a URL, and runs it.
+// `loadswarm artillery quick` generates the same test for a URL as Artillery's `quick` does, and runs it.
 
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

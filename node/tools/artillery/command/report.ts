@@ -1,4 +1,4 @@
-// Makes Artillery's report of a run: the JSON of `--output`, with a period for every ten seconds, and its text.
+// Builds Artillery's report of a run: the printed text, and the JSON of `--output` with its ten-second periods.
 
 import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
 import { printable } from "../../../common/printable.ts";
@@ -25,7 +25,7 @@ const RANKS = [
 
 export type Statistics = Record<"min" | "max" | "count" | "mean" | keyof typeof QUANTILES, number>;
 
-/** This is the whole run or one period of it. Times are in milliseconds since the epoch. */
+/** The metrics of the whole run, or of one period of it. Times are in milliseconds since the epoch. */
 export interface Period {
   readonly counters: Readonly<Record<string, number>>;
   readonly rates: Readonly<Record<string, number>>;
@@ -73,7 +73,7 @@ function statisticsOf(sketch: SketchData): Statistics {
   };
 }
 
-/** Collects `intermediate`. Each period has what was added to the totals in it, so the periods add up to the run. */
+/** Collects the report's `intermediate` periods. Each holds the growth of the totals, so they add up to the run. */
 export class Periods {
   readonly #totalsOf: (summary: Summary) => ArtilleryTotals;
   readonly #periods: Period[] = [];
@@ -91,7 +91,7 @@ export class Periods {
       const endMs = Math.ceil((Date.now() + 1) / PERIOD_MS) * PERIOD_MS;
       timer = setTimeout(
         async () => {
-          // The command itself reports agents that do not respond. The next period then covers this one too.
+          // Ignore errors, as the command reports unresponsive agents itself. The next period then covers this one.
           const summary = await source.summary().catch(() => null);
           if (this.#isOver) return;
           if (summary?.state === "running") this.#add(summary, endMs - 1);
@@ -133,7 +133,7 @@ export class Periods {
   }
 }
 
-/** The extremes of the difference are those of its outer buckets. */
+/** Returns `later` minus `earlier`. Unless `later` has a new min or max, these are estimated from the buckets. */
 function since(later: SketchData, earlier: SketchData | undefined): SketchData {
   if (earlier === undefined) return later;
   const known = new Map(earlier.index.map((bucket, i) => [bucket, earlier.count[i]!]));
@@ -151,7 +151,7 @@ function since(later: SketchData, earlier: SketchData | undefined): SketchData {
   };
 }
 
-/** Returns the score of the plugin apdex, or NaN without it. */
+/** Returns the score of the apdex plugin, or NaN if the plugin is not in use. */
 export function apdexOf({ counters }: Period): number {
   const [satisfied = 0, tolerated = 0, frustrated = 0] = ["satisfied", "tolerated", "frustrated"].map(
     (name) => counters[`apdex.${name}`],

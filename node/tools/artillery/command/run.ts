@@ -62,12 +62,12 @@ export async function run({ given, positionals }: PeerArguments, destination: De
     launch(destination, file, { ...translated, ...more }, io, { load: async () => what, follow });
   if (needsJavaScript(test) || destination.values["dry-run"]) return start(loaded);
   if (destination.command === "run") {
-    // Without code, the hosts stand in the file, so the user can be asked about them before the run.
+    // A file without JavaScript lists all its hosts, so ask the user about them before the run.
     const hosts = { ...loaded.plan, targets: loaded.origins ?? [] };
     return start(loaded, { "allow-target": await allowedTargets(hosts, destination.values["allow-target"], io) });
   }
   return start(loaded).catch(async (error: unknown) => {
-    // This error means that the agent has refused the script, so nothing has started.
+    // A PlanError means that the agent refused the script and nothing has started, so retry as a plan.
     if (!(error instanceof PlanError)) throw error;
     const asPlan = { ...flags, command: { ...command, isConverted: true } };
     const converted = await loadSource(file, asPlan, io);
@@ -77,7 +77,7 @@ export async function run({ given, positionals }: PeerArguments, destination: De
   });
 }
 
-/** As under Artillery, a variable that is set already wins over the file. */
+/** Loads a dotenv file. As in Artillery, variables that are already set take priority over the file. */
 function withDotenv(file: string | null, io: Io): Io {
   if (file === null) return io;
   let text = "";
@@ -107,7 +107,7 @@ function notArtillery(name: string): LoadswarmError {
   return usageError(`${name} is not an Artillery file`, "Such a file has the keys config and scenarios.");
 }
 
-/** In a folder, the report gets a name with the time in it. */
+/** Returns the path of the report. If `given` is a folder, a file name with a timestamp is added. */
 function outputOf(given: string | null): string | null {
   if (given === null || extname(given) !== "" || !statSync(given, { throwIfNoEntry: false })?.isDirectory())
     return given;
@@ -145,7 +145,7 @@ function reporting(
     ],
     exitCodeOf(summary, usual) {
       if (usual === EXIT.stoppedByPerson) return ARTILLERY_EXIT.interrupted;
-      // A refusal can itself fail a check, for which the target must not get the blame.
+      // Requests that loadswarm refused to send can fail a check. Keep our exit code, so the target is not blamed.
       if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
       if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
       if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
@@ -159,7 +159,7 @@ function spanOf({ startedAt, durationSeconds }: Summary): [fromMs: number, toMs:
   return [fromMs, fromMs + Math.round(durationSeconds * 1000)];
 }
 
-/** What the processor logs is still shown, as under Artillery. */
+/** Hides the progress display, but still shows the processor's log output, as Artillery does. */
 function silentProgress({ stderr }: Io): Progress {
   return {
     update() {},

@@ -1,5 +1,5 @@
-// Gives the totals of a run under Artillery's names. A script has recorded them so. For a plan they are
-// worked out from the summary.
+// Returns a run's totals under Artillery's metric names. A file that ran as a script already recorded those names. For
+// a file that was converted to a plan, the totals are derived from the summary.
 
 import type { Summary } from "../../../core/summary-type.ts";
 import { ERROR_KINDS } from "../../../metrics/results.ts";
@@ -107,7 +107,7 @@ function countErrors(
   return errors;
 }
 
-/** The users of one of several scenarios are those that finished its group, and those that failed at one of its steps. */
+/** Counts the users created per scenario: those that finished the scenario's group, plus those that failed in it. */
 function countUsers(
   summary: Summary,
   recorded: ArtilleryTotals,
@@ -130,7 +130,7 @@ function countUsers(
   }
 }
 
-/** A plan fails the checks of a request without a response, which Artillery does not count. Returns the failures. */
+/** Counts expectations, and returns how many failed. As in Artillery, requests without a response are left out. */
 function countExpectations(
   { checks }: Summary,
   steps: readonly RequestStep[],
@@ -152,7 +152,7 @@ function countExpectations(
   return total;
 }
 
-/** Returns the expectation that a check was converted from. */
+/** Returns the name of the Artillery expectation that a check was converted from. */
 function expectationOf(check: Check, { captures }: RequestStep): string {
   if (check.kind === "status") return check.name.includes(": status is not") ? "notStatusCode" : "statusCode";
   if (check.kind === "header") return `header ${check.header} values equals`;
@@ -162,7 +162,7 @@ function expectationOf(check: Check, { captures }: RequestStep): string {
     if (source.kind === "header") return matcher.exists === true ? "hasHeader" : "contentType";
     return source.kind === "status" ? "notStatusCode" : "matchesRegexp";
   }
-  // The converter writes a condition on a capture of its own, which comes first in it.
+  // A converted condition begins with a captured variable, and that capture's source identifies the expectation.
   const condition = check.kind === "condition" ? check.condition : "";
   const subject = /^(?:not |\()?(\w+)/.exec(condition)?.[1];
   const source = captures.find(({ variable }) => variable === subject)?.source;

@@ -33,8 +33,8 @@ export function capturedNames(part: unknown): string[] {
 }
 
 /**
- * A failed `match` ends the user but fails no run, so it does not become a check: the checks are those of the expect
- * plugin, which do fail the run.
+ * A failed `match` ends the user but does not fail the run, so it becomes a `fail` step and not a check. Checks are
+ * reserved for the expect plugin, whose failures do fail the run.
  */
 export function capturesOf(options: Values, context: CaptureContext, at: Place): Captured {
   const { scope, isSkippable } = context;
@@ -44,7 +44,7 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   const capture: Values = {};
   const after: Values[] = [];
   const strict: string[] = [];
-  // The expected values are those from before the step's own captures.
+  // Convert the matches first, because their expected values must not see this step's own captures.
   for (const [spec, place] of specs.filter(([{ value }]) => value !== undefined)) {
     const source = sourceOf(spec, place);
     if (spec["strict"] === false) place.note("was left out, because Artillery ignores a match that is not strict");
@@ -67,14 +67,14 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
     if (typeof spec["as"] !== "string") place.note("was left out, because it has neither as nor value");
     else if (source !== null) {
       const isSoft = !(spec["strict"] ?? context.isStrict);
-      // Artillery gives a header or a regexp that is not found the empty text, and anything else no value.
+      // In Artillery, a header or regexp that is not found captures "". Any other capture becomes undefined.
       const isEmpty = isSoft && ("header" in source || "regex" in source);
       const name = scope.capture(spec["as"], { isSoft: isSoft && !isEmpty, isSkippable });
       capture[name] = place.gives({ ...source, ...(isEmpty ? { default: "" } : isSoft ? { strict: false } : {}) });
       if (!isSoft) strict.push(name);
     }
   }
-  // A plan's strict capture accepts the empty text.
+  // Artillery fails a strict capture of "", but a plan accepts it, so add an explicit test.
   const names = strict.join(", ");
   if (names !== "") after.push(at.gives({ if: `'' in [${names}]`, flow: [{ fail: "a captured value is empty" }] }));
   return { capture, after };
@@ -110,14 +110,14 @@ export function headerNameOf(name: string, at: Place): string {
   return name.toLowerCase();
 }
 
-/** Of several matches, Artillery takes one at random. */
+/** If the path has several matches, Artillery picks one at random, unless `takesAll` is set. */
 function jsonSourceOf(written: string, takesAll: boolean): Values {
   const json = standardPath(written);
   const query = compileJsonPath(json);
   return { json, ...(query.ok && !query.value.singularQuery() && !takesAll ? { pick: "random" } : {}) };
 }
 
-/** Rewrites what Artillery's JSONPath library accepts beyond RFC 9535, such as `$.items.0.user-id` and `===`. */
+/** Rewrites non-standard JSONPath that Artillery accepts, such as `$.items.0.user-id` and `===`, to RFC 9535. */
 function standardPath(path: string): string {
   const rooted = path.startsWith("$") ? path : `$${/^[.[]/.test(path) ? "" : "."}${path}`;
   const segment = /(\.{0,2})(?:(\[(?:[^\]'"]|'[^']*'|"[^"]*")*\])|([^.[]+))/g;

@@ -1,10 +1,11 @@
-// Checks the options and headers that Artillery hands on to its clients. Each is obeyed, by a script at least, or refused.
+// Validates the options and headers that Artillery passes to its HTTP and WebSocket clients. Each one is either
+// supported (some only when the file runs as a script) or refused.
 
 import { REQUEST_OPTIONS, SOCKET_OPTIONS, TLS_OPTIONS, unsupportedSocketOptions } from "../plan/client-options.ts";
 import type { Place } from "./notes.ts";
 import { mapOf, type Values } from "./values.ts";
 
-/** The cookie jar is as lenient as the options of tough-cookie can make it, and cannot be made stricter by these. */
+/** Options of tough-cookie that would make the cookie jar stricter. They are refused, as our jar is lenient. */
 const STRICTER_JAR = { allowSpecialUseDomain: false, prefixSecurity: "strict" };
 
 export function checkClients(config: Values, at: Place): void {
@@ -25,7 +26,7 @@ export function checkRequestOptions(options: Values, at: Place): void {
     at.below("https", key).refuseRun(`is not supported; https takes ${TLS_OPTIONS.join(", ")}`);
 }
 
-/** `own` are the keys that Artillery itself reads in this place. */
+/** `own` lists further valid keys, which Artillery reads itself instead of passing them to the client. */
 export function checkSocketOptions(options: Values, own: readonly string[], at: Place): void {
   needScriptFor(SOCKET_OPTIONS, options, at);
   at.noteOthers(options, ["headers", "subprotocols", ...own, ...SOCKET_OPTIONS]);

@@ -9,7 +9,7 @@ import { quoted } from "./values.ts";
 const FILTREX_TOKEN = /\d+(?:\.\d+)?|[A-Za-z_$][\w$.]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[=!<>~]=|\S/g;
 const JMESPATH_TOKEN =
   /[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[-?\d+\])*|(?:\[-?\d+\]|@)(?:\.\w+|\[-?\d+\])*|`[^`]*`|'[^']*'|[=!<>]=|&&|\|\||\S/g;
-/** This replaces an `or` whose left side has become `… or !x`, and which must therefore be written as `and`. */
+/** A marker token for an `or` that must be written as `and`, because its left side was rewritten to `… or !x`. */
 const OR_ELSE = "or ";
 const COMPARISON = /^(?:[=!<>]=|[<>])$/;
 
@@ -22,7 +22,7 @@ function valid(tokens: readonly (string | null)[]): string | null {
   return parseExpression(text).ok ? text : null;
 }
 
-/** Returns the condition of a plan, or null after refusing one that has no equivalent. */
+/** Converts an `ifTrue` expression to a plan's condition. Records a refusal and returns null if it cannot. */
 export function conditionOf(written: unknown, scope: Scope, at: Place): string | null {
   const tokens: string[] = String(written).match(FILTREX_TOKEN) ?? [];
   /** For each open parenthesis, true if it holds the list of an `in`. */
@@ -40,7 +40,7 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
     if (/^".*"$/.test(token)) return quoted(token.slice(1, -1).replace(/\\(.)/g, "$1"));
     if (!/^(?:[A-Za-z_$]|'.*')/.test(token) || tokens[i + 1] === "(") return null;
     const name = token.replace(/^'|'$/g, "");
-    // Artillery looks a name up as a whole, so a dot in it finds nothing.
+    // Artillery does not split a name at dots here, so a dotted name has no value.
     const value = name.includes(".") ? null : variableOf(name, scope);
     if (value === null) at.note(`${name} is not a variable at this point, so it has no value, as under Artillery`);
     return value === null ? "null" : asInJavaScript(grouped(value), i, tokens);
@@ -54,8 +54,9 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
 }
 
 /**
- * Returns what stands for the variable at `tokens[i]`. filtrex computes with JavaScript's operators, and turns the result
- * of `and` and `or` into a number, so that a text counts as false there. Some forms also replace the tokens that follow.
+ * Returns the plan expression for the variable `x` at `tokens[i]`, with filtrex's semantics: JavaScript's operators,
+ * but `and` and `or` convert their result to a number, so a string counts as false. May also overwrite the tokens after
+ * `i`.
  */
 function asInJavaScript(x: string, i: number, tokens: string[]): string {
   const [before = "(", after = ")", number, end = ")"] = [-1, 1, 2, 3].map((offset) => tokens[i + offset]?.trim());
@@ -75,7 +76,7 @@ function asInJavaScript(x: string, i: number, tokens: string[]): string {
   return `${isNonZero} or !${isTrue}`;
 }
 
-/** `capture` returns the variable for a JSON path. Returns null for more than paths, comparisons, logic and length(). */
+/** `capture` gives a JSON path's variable. Returns null for anything but paths, comparisons, logic and length(). */
 export function jmespathOf(written: string, capture: (path: string) => string): string | null {
   const tokens = written.match(JMESPATH_TOKEN) ?? [];
   const converted = tokens.map((token, i) => {

@@ -1,11 +1,11 @@
-// Defines what the steps of an Artillery flow need to know about the file's `config`, and what they report back.
+// Defines the context for converting an Artillery flow: the file's settings, and what the conversion has found.
 
 import type { Place } from "./notes.ts";
 import type { Scope } from "./scope.ts";
 import type { Environment } from "./templates.ts";
 import type { Values } from "./values.ts";
 
-/** A part of `config`, with its place. */
+/** A part of `config`, with its location in the file. */
 export interface Section {
   readonly values: Values;
   readonly at: Place;
@@ -15,9 +15,9 @@ export interface Settings {
   readonly env: Environment;
   readonly target: string;
   readonly timeoutMs: number;
-  /** The default headers are converted already, and stand in the plan's `defaults`. */
+  /** The default headers, already converted. They go into the plan's `defaults`. */
   readonly sharedHeaders: Values;
-  /** Artillery fills in the templates of `config` with these variables, before any user exists. */
+  /** The variables that templates in `config` can see. Artillery fills those templates in before any user exists. */
   readonly configScope: Scope;
   readonly cookies: Section;
   /** These are the values of `config.variables` as they are written. */
@@ -26,9 +26,9 @@ export interface Settings {
   readonly isCaptureStrict: boolean;
   /** The options of the expect plugin, or null if the file does not load it. */
   readonly expect: Values | null;
-  /** The thresholds name these endpoints, so their requests get a tag. */
+  /** The endpoints that thresholds refer to. Requests to them get an `endpoint` tag. */
   readonly endpoints: ReadonlySet<string>;
-  /** These are the options of metrics-by-endpoint, or null if nobody will make Artillery's report. */
+  /** The options of the metrics-by-endpoint plugin, or null if Artillery's report is not needed. */
   readonly byEndpoint: Values | null;
   readonly ws: Section;
 }

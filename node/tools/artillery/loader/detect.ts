@@ -3,10 +3,10 @@
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { readYaml } from "../../../plan/syntax/source.ts";
 
-/** Most plans do not match, and so are not parsed twice. */
+/** A cheap first test. Most plans do not match it, which saves parsing their YAML twice. */
 const CANDIDATE = /\bconfig["']?\s*:|\bscenarios["']?\s*:\s*(?:#[^\r\n]*[\r\n]\s*)*[-[]/;
 
-/** No valid plan has `config`, or a list of scenarios. A file with `name` or `target` is a plan with a mistake. */
+/** No valid plan has `config` or a list of scenarios. But such a list beside `name` or `target` is a faulty plan. */
 export function isArtilleryText(text: string): boolean {
   if (!CANDIDATE.test(text)) return false;
   const { value } = readYaml(text);

@@ -7,16 +7,16 @@ import type { Note, Place } from "./notes.ts";
 import type { Script } from "./script.ts";
 import { type Values, keysOf } from "./values.ts";
 
-/** A message that applies to more places than this is shown only for the first ones. */
+/** The same message is shown for at most this many places in the file. */
 const MAX_REPEATS = 3;
 
-/** @throws PlanError if any note refuses the file */
+/** @throws PlanError if any of the notes is a refusal */
 export function throwRefusals(script: Script, notes: readonly Note[]): void {
   const refusals = notes.filter(({ isRefusal }) => isRefusal);
   if (refusals.length > 0) throw errorOf(script, refusals);
 }
 
-/** Returns the place in the Artillery file that the innermost part on a path of the plan was converted from. */
+/** Maps a `path` in the converted plan to the closest matching path in the Artillery file. */
 export function originOf(plan: Values, at: Place, path: string): Path {
   let value: unknown = plan;
   let origin = at.originOf(plan)!;
@@ -28,7 +28,7 @@ export function originOf(plan: Values, at: Place, path: string): Path {
   return origin;
 }
 
-/** Returns the notes in the order of their lines, without repetitions. */
+/** Returns the notes as diagnostics with file and line, in line order and without duplicates. */
 export function placed(script: Script, notes: readonly Note[]): (PlanDiagnostic & { readonly file: string })[] {
   const distinct = new Map(notes.map((note) => [JSON.stringify([note.path, note.message]), note]));
   const shown = [...Map.groupBy(distinct.values(), ({ message }) => message).values()].flatMap((same) => {
@@ -49,7 +49,7 @@ export function withoutFile({
   return diagnostic;
 }
 
-/** An error lists the lines of one file, so those of the other file are shown once these are corrected. */
+/** A PlanError covers one file, so faults in other files appear only after the first file is corrected. */
 export function errorOf(script: Script, notes: readonly Note[]): PlanError {
   const faults = placed(script, notes);
   const { file } = faults[0]!;

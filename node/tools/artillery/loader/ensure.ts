@@ -66,13 +66,13 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
   return bounds;
 }
 
-/** Returns the name or path of the requests that a metric of the metrics-by-endpoint plugin is about. */
+/** For a bound on a metrics-by-endpoint metric, returns the endpoint: a request's name or path. Otherwise null. */
 export function endpointOf({ name }: Bound): string | null {
   const [, timed, counted] = ENDPOINT.exec(name) ?? [];
   return timed ?? counted ?? null;
 }
 
-/** `users` is the planned number of users, and `endpoints` are those that some request has. */
+/** `users` is the planned number of users. `endpoints` are the endpoint tags that the plan's requests have. */
 export function thresholdsOf(
   bounds: readonly Bound[],
   users: number | null,
@@ -103,7 +103,7 @@ function thresholdOf(written: Bound, users: number | null): readonly [metric: st
     if (users === null) return null;
     const isFailed = name === "vusers.failed";
     const [operator, count] = isFailed ? [comparison, bound] : [MIRRORED[comparison] ?? comparison, users - bound];
-    // The bound lies halfway between two counts, so that rounding cannot change the verdict.
+    // Put the bound halfway between two whole counts, so that rounding cannot change the result.
     const shift = operator === "<" || operator === ">=" ? -0.5 : operator === "<=" || operator === ">" ? 0.5 : 0;
     const rate = (count + shift) / users;
     const [always, never] = operator.startsWith("<") ? [rate > 1, rate < 0] : [rate < 0, rate > 1];
@@ -127,17 +127,17 @@ function aggregationOf(statistic: string): string {
   return STATISTICS[statistic] ?? `p(${statistic.slice(1).replace(/^(\d\d)(\d)$/, "$1.$2")})`;
 }
 
-/** Makes thresholds on the metrics that a processor emits, and lists those metrics for the plan to declare. */
+/** Builds thresholds on the metrics that a processor emits, and collects those metrics in `types` for the plan. */
 export class CustomMetrics {
   readonly types: Record<string, "counter" | "trend"> = {};
   readonly #rates: ReadonlySet<string>;
 
-  /** Only the code of the processor tells a rate from a counter. */
+  /** Finds the rates in the processor's source code, because a name alone does not tell a rate from a counter. */
   constructor(code: string) {
     this.#rates = new Set(Array.from(code.matchAll(/["'`]rate["'`]\s*,\s*["'`]([^"'`]+)/g), ([, name]) => name!));
   }
 
-  /** Returns null for a metric of Artillery itself. */
+  /** Returns null if the metric is one of Artillery's built-in metrics. */
   thresholdOf({ name, comparison, bound }: Bound): readonly [metric: string, expression: string] | null {
     if (/^(?:(?:http|websocket|vusers|plugins|errors)\.|apdex\b)/.test(name)) return null;
     const [, trend, statistic] = TREND.exec(name) ?? [];

@@ -11,15 +11,15 @@ import { type Values, keysOf, listOf, mapOf, numberOf } from "./values.ts";
 const CACHE_HEADERS = ["cf-cache-status", "x-cache", "x-vercel-cache"];
 
 /**
- * A plan has one key for each part of the response. An expectation whose key is taken, or that compares with a
- * variable, becomes a condition on a capture of its own.
+ * A plan's `expect` holds only one test for each part of the response. A second test of the same part, or a comparison
+ * with a variable, becomes an extra capture plus a condition on it.
  */
 export class Expectations {
   readonly expect: Values = {};
   readonly capture: Values = {};
   readonly #scope: Scope;
 
-  /** The step's own captures must be defined in the scope, because expectations see them. */
+  /** `scope` must already contain the step's captures, because expectations can use them. */
   constructor(written: unknown, scope: Scope, at: Place) {
     this.#scope = scope;
     for (const [i, item] of listOf(written).entries()) {
@@ -100,7 +100,7 @@ export class Expectations {
     this.#require(tests.join(" or "));
   }
 
-  /** Returns false if the key is taken. */
+  /** Adds a test under `key`. Returns false if that key already has a test. */
   #put(section: "headers" | "json", key: string, test: unknown): boolean {
     const tests = mapOf(this.expect[section]);
     if (Object.hasOwn(tests, key)) return false;

@@ -16,7 +16,7 @@ import { type Values, durationText, listOf, numberOf } from "./values.ts";
 type Sender = (key: string, written: unknown, context: FlowContext, at: Place) => Values[] | null;
 
 interface Engine {
-  /** These steps come before those of the flow. */
+  /** The steps to insert before the flow, such as opening a WebSocket. */
   readonly opening: readonly Values[];
   readonly send: Sender;
 }
@@ -34,7 +34,7 @@ export function flowOf(flow: unknown, context: FlowContext, at: Place, { opening
   return [...context.scope.prologue.map((step) => at.gives(step)), ...opening, ...steps];
 }
 
-/** A list among the steps is spliced in, as older versions of Artillery did for a YAML alias of several steps. */
+/** A nested list of steps is flattened, as older versions of Artillery did for a YAML alias of several steps. */
 function stepsOf(steps: unknown, context: FlowContext, send: Sender, at: Place): Values[] {
   return listOf(steps).flatMap((step, i) => {
     if (Array.isArray(step)) return stepsOf(step, context, send, at.below(i));
@@ -111,7 +111,7 @@ function loopOf(step: Values, context: FlowContext, send: Sender, at: Place): Va
       "over" in bounds ? { expression: element, kind: "any" } : { expression: String(first), kind: "plain" },
     ],
   ]);
-  // A step may use what a later step has captured in the round before.
+  // Define the loop's captures up front: a step may use what a later step captured in the previous round.
   for (const name of capturedNames(step["loop"])) scope.capture(name, { isSkippable: true });
   const flow = scope.within(variables, () => stepsOf(step["loop"], context, send, at.below("loop")));
   const uses = (name: string): boolean => new RegExp(`\\b${name}\\b`).test(JSON.stringify(flow));
@@ -160,12 +160,12 @@ function overOf({ over }: Values, { scope }: FlowContext, at: Place): Rounds {
   };
 }
 
-/** The rounds of a loop whose length depends on a variable are taken to be this many. */
+/** The number of rounds assumed for a loop whose length comes from a variable, when estimating durations. */
 export const ASSUMED_ROUNDS = 100;
-/** A pause that comes from a variable is taken to be this long. */
+/** The length assumed for a pause that comes from a variable, when estimating durations. */
 export const ASSUMED_PAUSE_MS = 100_000;
 
-/** Returns how long converted steps can take. A loop without an end counts as one round. */
+/** Estimates the longest time that converted steps can take. An endless loop counts as one round. */
 export function longestMs(steps: unknown, timeoutMs: number): number {
   const times = (listOf(steps) as Values[]).map((step) => {
     const { think, loop, choose, parallel, flow, set, fail } = step;

@@ -1,4 +1,4 @@
-// Converts an Artillery file and validates the plan, reporting everything at the lines of that file.
+// Converts an Artillery file to a plan and validates it. Errors and warnings point to lines of the Artillery file.
 
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,8 +17,8 @@ import type { Environment } from "./templates.ts";
 import type { Values } from "./values.ts";
 
 /**
- * Loads the plan of an Artillery file and warns of the notes of its conversion. Returns null if it needs a script.
- * @throws PlanError for what is refused; LoadswarmError for a flag or a file at fault
+ * Converts an Artillery file to a plan, and prints warnings. Returns null if the file must run as a script.
+ * @throws PlanError if the file is refused; LoadswarmError for a bad flag or file
  */
 export function loadArtillery(
   script: Script,
@@ -43,7 +43,7 @@ export function loadArtillery(
   return null;
 }
 
-/** Like `loadArtillery`, but returns the plan as it is written. Its environment variables need not be set yet. */
+/** Converts an Artillery file to a plan document for `convert`. Its environment variables need not be set yet. */
 export function convertArtillery(
   file: string,
   text: string,
@@ -101,7 +101,7 @@ function validated(
   } catch (error) {
     throw error instanceof PlanError ? errorOf(script, error.faults.map(noteOf)) : error;
   }
-  // The converter has put the whole target before each URL that begins with a variable and needs it.
+  // Drop this warning: the converter already adds the base path to URLs that begin with a variable.
   const ofPlan = loaded.warnings.filter(({ topic }) => topic !== "base-path-skipped");
   const warnings = placed(script, [...converted.at.notes, ...ofPlan.map(noteOf)]);
   for (const warning of warnings) warn(warning);

@@ -1,15 +1,15 @@
-// Collects what a conversion has to say about each place in an Artillery file.
+// Collects the warnings and refusals of a conversion, each with its place in the Artillery file.
 
 import type { Path } from "../../../plan/syntax/diagnostics.ts";
 
 export interface Note {
   readonly path: Path;
   readonly message: string;
-  /** A refusal means that there is no plan, because it would send other requests than the file does. */
+  /** True if no plan can be made, because it would send different requests than the file does. */
   readonly isRefusal: boolean;
   /** True if only a plan has this limit. `convert` reports it, and every other command runs the file as a script. */
   readonly needsScript?: boolean;
-  /** True if the file may not run, but `convert` may write a plan without this part. */
+  /** True if the refusal only prevents running the file. `convert` may still write a plan without this part. */
   readonly isOfRun?: boolean;
 }
 
@@ -37,7 +37,7 @@ export class Place {
     return new Place([...this.path, ...keys], this.#store);
   }
 
-  /** Returns the place of an item, where a single item may stand in place of a list. */
+  /** Returns the place of a list's item. If `list` is a single value instead of a list, that is this place. */
   itemOf(list: unknown, index: number): Place {
     return Array.isArray(list) ? this.below(index) : this;
   }
@@ -66,12 +66,12 @@ export class Place {
     this.refuse("calls a function of a processor, but config.processor is missing");
   }
 
-  /** Notes each key of a map that is not `known`. */
+  /** Warns about each key of `map` that is not in `known`. */
   noteOthers(map: object, known: readonly string[]): void {
     for (const key of Object.keys(map)) if (!known.includes(key)) this.below(key).note("has no effect");
   }
 
-  /** Records that a part of the plan comes from this place, so that the plan's own errors get a line in the file. */
+  /** Records that `part` of the plan was converted from this place, so that plan errors can point to the line. */
   gives<T extends object>(part: T): T {
     this.#store.origins.set(part, this.path);
     return part;

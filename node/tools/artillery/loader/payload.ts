@@ -29,21 +29,21 @@ const KEYS = [
   "name",
   "options",
 ];
-/** A larger file is not written into the plan, which must leave room for several tables and for the flows. */
+/** A larger file is not inlined in the plan, whose size limit must leave room for other tables and the flows. */
 const MAX_INLINED_CHARS = 128 * 1024;
 
 export interface PayloadContext {
   readonly folder: string;
   readonly env: Environment;
   readonly maxFilesBytes: number | undefined;
-  /** Stores a table that is too large for the plan and returns its path, or null if only the plan can be written. */
+  /** Stores a table that is too large to inline, and returns its path. Null for `convert`, which writes only a plan. */
   readonly store: ((jsonLines: string) => string) | null;
 }
 
 export class Payloads {
   readonly tables: Values = {};
   readonly variables = new Map<string, Value>();
-  /** These are the lists of `loadAll`. */
+  /** The variables of payloads with `loadAll`. Each holds all rows of its file. */
   readonly lists = new Map<string, Deferred>();
   readonly taken = new Set(RESERVED);
   /** The paths of the files that were read. */
@@ -68,7 +68,7 @@ export class Payloads {
       const typed = typedRows(rows, spec);
       const objects = typed.map((row) => Object.fromEntries(fields.map((field, i) => [field, row[i] ?? null])));
       const list = mapTexts(fields.length === 0 ? typed : objects, (cell) => literal(cell));
-      // With an order, Artillery gives the name one row as a list.
+      // With `order`, Artillery sets the variable to a single row instead of all rows.
       if (spec["order"] !== undefined) at.below("order").noteForPlan("was left out, so that the name has all rows");
       return void this.lists.set(name, { valueOf: () => list, isSampled: false, kind: "any" });
     }
@@ -82,7 +82,7 @@ export class Payloads {
     for (const [i, field] of used.entries()) this.variables.set(field, valueOf(columns[i]!, casts ? rows : [], i));
   }
 
-  /** Returns the variables of the file's header, if a plan that refers to the file gets the same cells and names. */
+  /** Returns the header's column names if the plan can use the CSV file as it is, with the same cells. Else null. */
   #columnsOfHeader(text: string, rows: readonly string[][]): readonly string[] | null {
     const read = parseCsv(text);
     if (!read.ok || read.table.rows.length !== rows.length) return null;
@@ -104,7 +104,7 @@ export class Payloads {
   }
 }
 
-/** Returns the payloads of a script, which keep Artillery's form, and the paths of their files. */
+/** Reads the payloads of a file that runs as a script. Returns them in Artillery's form, with their paths. */
 export function payloadsOf(
   written: unknown,
   context: Omit<PayloadContext, "store">,
@@ -157,7 +157,7 @@ function typedRows(rows: string[][], spec: Values): (string | number)[][] {
     : rows.map((row) => row.map((cell) => (isNumeric(cell) ? Number.parseFloat(cell) : cell)));
 }
 
-/** A file that Artillery cannot read, or reads as one column, is read in the dialects that a plan accepts. */
+/** Parses CSV as Artillery does. If that fails or gives one column, tries the dialects that a plan accepts. */
 function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   const { cast: _, columns: __, ...options } = mapOf(spec["options"]);
   const [path, width] = [String(spec["path"]), listOf(spec["fields"]).length];
@@ -183,7 +183,7 @@ function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   return guessed ?? (rows.length === 0 ? null : rows);
 }
 
-/** The separator is the first one that gives every row a value for each field. */
+/** Parses CSV with the first separator that gives every row at least `width` values. */
 function guessedRows(text: string, spec: Values, width: number): string[][] | null {
   const { lines, declared = spec["delimiter"] } = firstLines(text);
   if (lines[0] === undefined) return null;
@@ -199,7 +199,7 @@ function isNumeric(cell: string): boolean {
   return Number(cell) - Number.parseFloat(cell) + 1 >= 0;
 }
 
-/** The cells of a plan's table are text. Casting also changes the spelling of some numbers, such as 007 and 1.50. */
+/** Returns a column's variable. A plan's cells are text, but Artillery casts numbers, which turns 007 into 7. */
 function valueOf(name: string, rows: readonly string[][], column: number): Value {
   const numeric = rows.map((row) => row[column] ?? "").filter(isNumeric);
   if (numeric.length === 0) return { expression: name, kind: "text" };

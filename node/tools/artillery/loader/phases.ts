@@ -6,13 +6,13 @@ import { type Environment, refuseSetting, setting } from "./templates.ts";
 import { type Values, durationText, listOf, mapOf, numberOf } from "./values.ts";
 
 export interface Load {
-  /** These are the executor's keys of a scenario. */
+  /** The keys of the plan's scenario that define its executor. */
   readonly executor: Values;
   /** The number of users in the whole run, or null if it depends on a variable that is not set yet. */
   readonly users: number | null;
 }
 
-/** A text is an environment variable that the plan fills in. */
+/** A number, or a template such as `{{ env.RATE }}` that the plan fills in later. */
 type Amount = number | string;
 
 interface Phase {
@@ -46,7 +46,7 @@ function phaseOf(phase: Values, at: Place): Phase {
   const read = (key: string, parse: (value: unknown) => number | null, wanted: string): Amount => {
     const value = parse(phase[key]);
     if (value !== null && value >= 0) return value;
-    // An arrival count is divided by its duration, so both must be known.
+    // No variables with `arrivalCount`: the rate is count / duration, so both must be known now.
     if (VARIABLE.test(String(phase[key])) && phase["arrivalCount"] === undefined) return String(phase[key]);
     refuseSetting(phase[key], wanted, at.below(key));
     return 0;
@@ -76,7 +76,7 @@ function executorOf(phases: readonly Phase[]): Values {
     const rate = isWhole ? { rate: only!.from } : { rate: only!.count, timeUnit: duration };
     return { executor: "constant-arrival-rate", ...rate, duration, ...shared };
   }
-  // A stage of no length jumps to the rate at which a phase begins.
+  // A stage of zero duration makes the rate jump to the phase's starting rate.
   const stages = phases.flatMap(({ durationMs, from, to, maxVUs, isPoisson }, i) => [
     ...(i === 0 || phases[i - 1]!.to === from ? [] : [{ duration: "0s", target: from }]),
     {

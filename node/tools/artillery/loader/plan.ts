@@ -22,16 +22,16 @@ import { splitWsTarget } from "./websocket.ts";
 
 /** Artillery's HTTP client follows this many redirects. */
 const MAX_REDIRECTS = 10;
-/** Artillery waits for its last user without a limit. The plan waits as long as a user can take, within these bounds. */
+/** Bounds for `gracefulStop`. Artillery waits for its last user forever, but a plan waits for an estimated time. */
 export const MIN_GRACEFUL_STOP_MS = 30_000;
 export const MAX_GRACEFUL_STOP_MS = 86_400_000;
 
-/** An arrival that is late on a busy machine is dropped, which would leave nothing of a run with a single user. */
+/** The executor for a single user. An arrival rate could drop the only arrival on a busy machine. */
 const ONE_USER = { executor: "shared-iterations", vus: 1, iterations: 1 };
 
 export interface Converted {
   readonly plan: Values;
-  /** The top of the file, which has the notes. */
+  /** The root `Place` of the file. Its `notes` are those of the whole conversion. */
   readonly at: Place;
   /** The paths of the payloads. */
   readonly paths: readonly string[];
@@ -39,7 +39,7 @@ export interface Converted {
 
 export interface ConvertOptions extends PayloadContext {
   readonly scenarioName: string | null;
-  /** If true, the requests get the tag for Artillery's report, and the plan gets no thresholds. */
+  /** True for `loadswarm artillery`: requests are tagged for Artillery's report, and the plan gets no thresholds. */
   readonly isForReport: boolean;
 }
 
@@ -131,8 +131,8 @@ function defaultsOf(
   isForReport: boolean,
 ): Values {
   const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
-  // Only `loadswarm artillery` writes the key, and only where it can matter. Agents recognise the plan of `--publish` by
-  // its hash, so a new key there would start a second run during an upgrade.
+  // Only `loadswarm artillery` sets `secureLoopback`, and only if it can matter. Agents identify a `--publish` plan by
+  // its hash, so a new key in that plan would start a second run during an upgrade.
   const mayBeLoopback =
     isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";

@@ -1,4 +1,4 @@
-// Reads an Artillery file as a script. For loadswarm's own commands it becomes a plan, if a plan can do what it says.
+// Reads an Artillery file. It runs as a script, except that commands other than `artillery` use a plan if possible.
 
 import { checkTarget, variablesOf } from "../../../loader/options/checks.ts";
 import { withOverrides } from "../../../loader/overridden.ts";
@@ -18,8 +18,8 @@ export const read: Reader = async (input, context) => {
   const plan = isInterpreted ? null : loadArtillery(script, options, env, warn);
   if (plan !== null) {
     const { loaded, document } = withOverrides(input, plan, context);
-    // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool. The
-    // plan that an agent publishes stays as it was released, or an upgrade would start a second run of it.
+    // Turn off TLS resumption unless there is a pool, because each Artillery user has its own HTTP agent. A plan that
+    // an agent publishes must keep its released form, or an upgrade would start a second run.
     const hasPool = mapOf(mapOf(script.values["config"])["http"])["pool"] !== undefined;
     if (!hasPool && context.origin !== "agent" && loaded.plan.targets.some((url) => /^(?:http|ws)s:/.test(url)))
       document["tls"] = { ...loaded.plan.tls, resume: false };

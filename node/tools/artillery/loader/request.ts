@@ -36,7 +36,7 @@ export const REQUEST_KEYS = [
   ...HOOKS,
   ...REQUEST_OPTIONS,
 ];
-/** A script sends these headers, and a plan may not. */
+/** Headers that the file can send only when it runs as a script. A plan may not set them. */
 const OF_A_SCRIPT = /^(?:te|trailer|keep-alive|proxy-connection|expect|upgrade|http2-settings)$/i;
 const MAX_NAME_LENGTH = 190;
 
@@ -44,7 +44,7 @@ export function refuseHooks(options: Values, at: Place): void {
   for (const hook of HOOKS) if (listOf(options[hook]).length > 0) at.below(hook).refuseCall();
 }
 
-/** The files of a plan are known before the run, so a file that a variable chooses needs a step for each value. */
+/** Converts a request. A plan's files are fixed, so an upload chosen by a variable becomes one step per value. */
 export function requestOf(method: string, written: unknown, context: FlowContext, at: Place): Values[] {
   const options: Values = isMap(written) ? written : { url: written };
   const parts = Object.entries(mapOf(options["formData"]));
@@ -120,8 +120,8 @@ function urlOf(options: Values, context: FlowContext, request: Place): string {
 }
 
 /**
- * Artillery puts its whole target before a URL that begins with `/` once it is filled in. A plan would put only the
- * origin before a variable, so a step first finds out what this URL needs.
+ * Handles a URL that begins with a variable. If it renders to a path, Artillery prepends the whole target, but a plan
+ * would prepend only the origin. So a step before the request computes the right prefix.
  */
 function withTarget(
   url: string,
@@ -147,11 +147,11 @@ export function urlTemplate(text: string, { scope, settings, findings }: FlowCon
   const origin = URL.parse(String(setting(start, settings.env)))?.origin;
   if (origin !== undefined && !origin.includes("{")) findings.origins.add(origin);
   else if (start !== "") at.note("its host is not known before the run, and only the plan's targets get requests");
-  // A plan inserts a variable at the start of a URL unchanged.
+  // Drop `| raw` from a leading variable, because a plan never escapes a variable at the start of a URL.
   return template(text, scope, at, true).replace(/^(\{\{ [^{}]*) \| raw \}\}/, "$1 }}");
 }
 
-/** A plan's step names are unique, whereas Artillery adds up the requests of one name. */
+/** Returns a step's name and tags. A repeated name gets a suffix, because a plan's step names must be unique. */
 function labelsOf({ name, url, uri }: Values, { settings, findings, isHook }: FlowContext): Values {
   const endpoint = [name, String(url ?? uri).split("?")[0]].find((each) => settings.endpoints.has(each as string));
   if (endpoint !== undefined) findings.endpoints.add(endpoint as string);
@@ -166,7 +166,7 @@ function labelsOf({ name, url, uri }: Values, { settings, findings, isHook }: Fl
   return { name: count === 1 ? wanted : `${wanted} #${count}`, ...tags };
 }
 
-/** A tag needs a value, so a request that metrics-by-endpoint leaves out has "-". */
+/** Returns the tag for Artillery's report. Tags cannot be empty, so "-" marks a request without an endpoint. */
 export function reportTagOf(url: string, name: unknown, { byEndpoint, target, env }: Settings): Values {
   if (byEndpoint === null) return {};
   const present = presentOf(target, env);
@@ -174,7 +174,7 @@ export function reportTagOf(url: string, name: unknown, { byEndpoint, target, en
   return { [ARTILLERY_ENDPOINT]: literal(endpoint.slice(0, MAX_NAME_LENGTH)) || "-" };
 }
 
-/** Artillery sends an empty value in place of a map. */
+/** Converts `qs`. A parameter whose value is a map is sent empty, as in Artillery. */
 function queryOf(qs: unknown, scope: Scope, at: Place): Values {
   const entries = Object.entries(mapOf(qs)).map(([name, value]) => {
     const convert = (each: unknown): string => field(typeof each === "object" ? "" : each, scope, at.below(name));
@@ -190,7 +190,7 @@ export function convertedHeaders({ values, at }: Section, scope: Scope): Values 
     const isImplied = /^upgrade: websocket$/i.test(`${name}: ${text}`);
     const note = closesConnection(name, text) || (OF_A_SCRIPT.test(name) && !isImplied) ? "noteForPlan" : "note";
     if (isTransportHeader(name)) at.below(name)[note]("was left out, because loadswarm sets this header itself");
-    // A header that is only a variable without a value is not sent.
+    // Skip a header whose whole value is an undefined variable.
     else if (text !== "" || !hasTemplate(value)) headers[name.toLowerCase()] = text;
   }
   return headers;
@@ -213,7 +213,7 @@ function headersOf(options: Values, { scope, settings }: FlowContext, at: Place)
   };
 }
 
-/** Artillery stores the cookies before each request, with the folder of its URL as their path (RFC 6265, 5.1.4). */
+/** Artillery puts these cookies in the jar before each request, with the URL's default path (RFC 6265, 5.1.4). */
 function cookiesOf(own: unknown, url: string, { scope, settings }: FlowContext, at: Place): Values {
   const whole = url.startsWith("/") ? settings.target.replace(/\/$/, "") + url : url;
   const path = /^(?:https?:\/\/[^/]*|\{\{[^{}]*\}\})((?:\/[^/?#{]*(?=\/))+)/.exec(whole)?.[1] ?? "/";
@@ -247,7 +247,7 @@ function bodyOf(options: Values, { scope, settings }: FlowContext, at: Place): V
   if (body === undefined || body === null) return {};
   if (typeof body !== "string") at.below("body").refuse("must be text, as Artillery requires; use json for a map");
   const headers = { ...settings.sharedHeaders, ...mapOf(options["headers"]) };
-  // A plan escapes the values in a body according to its content type.
+  // With a content type, a plan would escape the body's variables. Artillery does not, so they need `raw`.
   const isEscaped = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
   return { body: template(body, scope, at.below("body"), isEscaped) };
 }

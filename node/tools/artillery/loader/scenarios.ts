@@ -1,5 +1,5 @@
-// Converts Artillery's scenarios to one flow. They share their arrivals, their limit of users and the order of their
-// rows, so they are the branches of one scenario of the plan.
+// Converts Artillery's scenarios to the branches of a single scenario of the plan, because they share their arrivals,
+// their limit on users and their position in the payload.
 
 import { plainName } from "../../../loader/convert/plan-text.ts";
 import type { FlowContext } from "./context.ts";
@@ -16,7 +16,7 @@ export interface Users {
   readonly flow: readonly Values[];
 }
 
-/** Returns null after refusing the engine of a scenario, `before` or `after`. */
+/** Returns the engine of a scenario, `before` or `after`. If it is unsupported, records a refusal and returns null. */
 export function engineOf(scenario: Values, defaultEngine: unknown, at: Place): "http" | "ws" | null {
   const engine = String(scenario["engine"] ?? defaultEngine ?? "http");
   if (engine !== "http" && engine !== "ws") {
@@ -67,7 +67,7 @@ function matches(name: string, pattern: string): boolean {
   }
 }
 
-/** Returns the name of the plan's scenario. Each of Artillery's has its `index` in the file. */
+/** Returns the name of the plan's scenario. Each of `scenarios` must have an `index`, its position in the file. */
 export function scenarioNameOf(scenarios: readonly Values[]): string {
   const [only] = scenarios;
   return scenarios.length === 1 ? plainName(titleOf(only!["name"], Number(only!["index"])), "users") : "users";
@@ -83,7 +83,7 @@ export function groupOf({ scenario, index }: Chosen): string {
     .slice(0, 100);
 }
 
-/** `contextOf` gives each scenario variables of its own. */
+/** `contextOf` is called once per scenario, so that scenarios do not share variables. */
 export function usersOf(
   script: Values,
   chosen: string | null,

@@ -3,10 +3,10 @@
 import { BUILTINS, TIMESTAMP, takeName, variableName } from "../../../plan/syntax/template.ts";
 import type { Values } from "./values.ts";
 
-/** How the plan computes a value. */
+/** An Artillery variable as an expression of the plan. */
 export interface Value {
   readonly expression: string;
-  /** A plain value is a number or has only characters that no place escapes. Any value may also be a list or a map. */
+  /** "plain" never needs escaping (a number or safe characters). "text" may. "any" may also be a list or a map. */
   readonly kind: "text" | "plain" | "any";
   /** The expression that gives the value with its type, if `expression` gives only its text. */
   readonly typed?: string;
@@ -18,7 +18,7 @@ export interface Value {
 
 /** A variable that gets its value at the start of a flow, and only if the flow uses it. */
 export interface Deferred {
-  /** Returns the value for `set`. If `isSampled` is set, it is the list from which each user draws one. */
+  /** Returns the value for the `set` step. If `isSampled`, it is a list from which each user picks at random. */
   valueOf(): unknown;
   readonly isSampled: boolean;
   readonly kind: Value["kind"];
@@ -46,17 +46,17 @@ export class Scope {
     this.#taken = new Set(taken);
   }
 
-  /** Returns the scope of a flow that runs after this one and sees its variables. Deferred ones are drawn anew. */
+  /** Returns the scope of a later flow that sees this flow's variables. Deferred variables get new values there. */
   inherited(): Scope {
     return new Scope(this.#values, this.#deferred, this.#taken);
   }
 
-  /** These steps give the deferred variables their values. They are complete once the whole flow is converted. */
+  /** The `set` steps that initialize the deferred variables. Read this only after the whole flow is converted. */
   get prologue(): Values[] {
     return [this.#first, this.#second].filter((set) => Object.keys(set).length > 0).map((set) => ({ set }));
   }
 
-  /** Returns an unused name of the plan. */
+  /** Reserves and returns an unused variable name for the plan, based on `wanted`. */
   fresh(wanted: string): string {
     return takeName(variableName(wanted) || "value", this.#taken);
   }
@@ -74,8 +74,8 @@ export class Scope {
   }
 
   /**
-   * Announces that the flow captures a variable. A plan may not overwrite a column, and would keep an overwritten
-   * variable of setup for the next user, so the flow works on a copy of those.
+   * Declares that the flow captures `name`. If `name` is a data column or comes from setup, the flow gets a copy: a
+   * plan cannot overwrite a column, and an overwritten setup variable would leak to the next user.
    */
   declare(name: string): void {
     if (this.#own.has(name)) return;
@@ -88,7 +88,7 @@ export class Scope {
     this.#values.set(name, { expression, kind: "any", isOptional: outer.isOptional ?? false });
   }
 
-  /** Returns the plan's name for a declared variable that the current step captures, or with `isSkippable` may capture. */
+  /** Records that the current step captures the declared variable `name`, and returns its name in the plan. */
   capture(name: string, { isSoft = false, isSkippable = false }): string {
     const expression = this.#own.get(name)!;
     const wasOptional = this.#values.get(name)?.isOptional ?? !this.#values.has(name);
@@ -96,7 +96,7 @@ export class Scope {
     return expression;
   }
 
-  /** Converts the steps of a loop, which alone see its variables. */
+  /** Calls `convert` with a loop's variables in scope, and then restores the outer ones. */
   within<T>(values: ReadonlyMap<string, Value>, convert: () => T): T {
     const outer = Array.from(values.keys(), (name) => [name, this.#values.get(name)] as const);
     for (const [name, value] of values) this.#values.set(name, value);

@@ -26,7 +26,7 @@ interface SourceFile {
   readonly source: Source;
 }
 
-/** @throws PlanError for text that is not YAML; LoadswarmError USAGE for a flag at fault */
+/** @throws PlanError for text that is not YAML; LoadswarmError USAGE for a bad flag */
 export function readScript(file: string, text: string, flags: ArtilleryFlags): Script {
   const files = [parsed(file, text)];
   const { moreFiles = [], payload = null, isSolo = false } = flags.command ?? {};
@@ -61,7 +61,7 @@ export function readScript(file: string, text: string, flags: ArtilleryFlags): S
   return { file, otherFiles, values, environment, locate: (path) => locate(files, environment, path) };
 }
 
-/** A file with a processor or with Faker's functions can never become a plan. */
+/** True if the file has a processor or the fake-data plugin. Such a file cannot be converted to a plan. */
 export function needsJavaScript({ values }: Pick<Script, "values">): boolean {
   const { processor, plugins } = mapOf(values["config"]);
   return Boolean(processor) || "fake-data" in mapOf(plugins);
@@ -77,7 +77,7 @@ function parsed(file: string, text: string): SourceFile {
   );
 }
 
-/** Artillery's `-e NAME` works too, because a variable without a value is of no use to an Artillery file. */
+/** Returns the chosen environment. As in Artillery, `-e NAME` without `=VALUE` also selects one. */
 function environmentOf(flags: ArtilleryFlags, names: readonly string[]): string | null {
   const name = flags.environment ?? flags.env?.findLast((entry) => !entry.includes("=")) ?? null;
   if (name === null || names.includes(name) || flags.command !== undefined) return name;
@@ -111,7 +111,7 @@ function withConstants(config: Values, constants: Values): unknown {
   );
 }
 
-/** The value stands where the longest part of its path exists. Among equals, the one that wins the merge comes first. */
+/** Finds a value in the file that has the longest prefix of `path`. On a tie, the file that wins the merge is used. */
 function locate(files: readonly SourceFile[], environment: string | null, path: Path): ReturnType<Script["locate"]> {
   const prefix = path[0] === "config" && environment !== null ? ["config", "environments", environment] : null;
   const candidates = [

@@ -16,7 +16,7 @@ const KEYS = [
 ];
 const HTTP_KEYS = ["timeout", "defaults", "pool", "extendedMetrics", "distributedTracing", "cookieJarOptions"];
 const DEFAULTS_KEYS = ["headers", "cookie", "think", "strictCapture"];
-/** The first plugins work. The next only report, and the rest may change requests. */
+/** `OWN_PLUGINS` are supported. `REPORTING_PLUGINS` only export results. Any other plugin may change requests. */
 const OWN_PLUGINS = ["expect", "ensure", "apdex", "metrics-by-endpoint", "fake-data"];
 const REPORTING_PLUGINS = [
   "prometheus",
@@ -29,7 +29,7 @@ const REPORTING_PLUGINS = [
   "influxdb",
 ];
 export const DEFAULT_TIMEOUT_SECONDS = 10;
-/** Artillery asks for these codings unless a request has `gzip: false`. */
+/** Artillery sends this Accept-Encoding header unless a request has `gzip: false`. */
 const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 /** Matches a template whose value differs between users. */
 const OF_A_USER = /\{\{(?!\{?\s*\$(?:env|processEnvironment|environment|testId|random))/;
@@ -44,7 +44,7 @@ export function settingsOf(
 ): Settings {
   const http = mapOf(config["http"]);
   checkKeys(config, isForReport, at);
-  // Artillery takes each default from one of the two sections, and does not merge them.
+  // Artillery takes each default from `config.http.defaults` or else `config.defaults`, without merging.
   const defaultOf = (key: string): Section =>
     mapOf(http["defaults"])[key] === undefined
       ? { values: mapOf(mapOf(config["defaults"])[key]), at: at.below("defaults", key) }
@@ -81,7 +81,7 @@ export function settingsOf(
   };
 }
 
-/** The path of a WebSocket target goes into the steps, so a variable that holds the whole URL is filled in now. */
+/** Fills in a WebSocket target from a variable now, because the URL's path has to be written into the steps. */
 function targetOf(written: string, env: Environment): string {
   const present = String(setting(written, env));
   return written.startsWith("{{") && /^wss?:/.test(present) ? present : lateSetting(written);
@@ -107,7 +107,7 @@ export function checkKeys(config: Values, isForReport: boolean, at: Place): void
   }
 }
 
-/** Artillery fills in the templates of `config` before any user exists. */
+/** Warns about a per-user template in `config`, which Artillery fills in before any user exists. */
 export function noteEarlyTemplate(value: unknown, at: Place): void {
   const text = JSON.stringify(value ?? null);
   if (OF_A_USER.test(text)) at.note("is filled in before any user exists, as under Artillery; put it on the requests");
@@ -118,7 +118,7 @@ function noteEarlyRandom(value: unknown, at: Place): void {
     at.noteForPlan("is drawn anew in the plan, whereas Artillery draws it once for the run");
 }
 
-/** Returns the header of W3C Trace Context, with the prefix by which Artillery marks its traces. */
+/** Returns a W3C `traceparent` header. Its trace id starts with Artillery's `traceIdPrefix`. */
 function tracingOf(written: unknown): Values {
   const { enabled = true, sampled = true, traceIdPrefix = "" } = mapOf(written);
   if (!written || !enabled) return {};
@@ -137,7 +137,7 @@ function configScope(environment: string | null = null): Scope {
   return new Scope(variables, new Map(), []);
 }
 
-/** Returns the variables that Artillery gives every user and that need no step. */
+/** Returns Artillery's built-in variables, except those that need a `set` step in the plan. */
 export function builtInVariables(target: string, environment: string | null): Map<string, Value> {
   const parts = target.split(/\{\{ (env\.\w+) \}\}/).map((part, i) => (i % 2 === 0 ? quoted(part) : part));
   const variables = new Map<string, Value>([["$testId", { expression: "run", kind: "plain" }]]);

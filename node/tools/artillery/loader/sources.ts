@@ -10,7 +10,7 @@ export const sources: readonly Source[] = [
     noun: () => "an Artillery file",
     options: ARTILLERY_OPTIONS,
     recognises: (input) => isArtilleryText(input.text()),
-    // Artillery reads no variable in lower case and no NO_PROXY, and its WebSocket engine reads none at all.
+    // Artillery ignores lower-case proxy variables and NO_PROXY. Its WebSocket engine ignores all of them.
     proxiesIn(env) {
       const http = env["HTTP_PROXY"] ? "HTTP_PROXY" : undefined;
       return { http, https: env["HTTPS_PROXY"] ? "HTTPS_PROXY" : http, tunnel: true };

@@ -1,4 +1,4 @@
-// Converts Artillery's templates to those of a plan. Artillery escapes nothing, and a lone variable keeps its type.
+// Converts Artillery's templates to a plan's. Artillery escapes nothing, and a template of one variable keeps its type.
 
 import { literal } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
@@ -6,14 +6,14 @@ import type { Place } from "./notes.ts";
 import type { Scope, Value } from "./scope.ts";
 import { keysOf, mapTexts, quoted } from "./values.ts";
 
-/** Artillery leaves other text between braces as it is. */
+/** Matches a function call or a variable. Artillery leaves any other text between braces unchanged. */
 const PLACEHOLDER = /\{\{\s*(\$\w+)\s*\(([\w,\s]*)\)\s*\}\}|\{\{\{?([\s$\w.[\]'"-]+)\}\}\}?/g;
 const ENVIRONMENT = /\{\{\s*\$(?:processEnvironment|env)\.([A-Za-z_]\w*)\s*\}\}/g;
 const NAME = /^[A-Za-z_]\w*$/;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** `isCall` is set for a function, whose result is always text. A null value is a variable that nothing defines. */
+/** Literal text or a placeholder. `isCall` marks a function, which gives text. `value` is null if undefined. */
 type Piece = string | { readonly value: Value | null; readonly isCall: boolean };
 
 function piecesOf(text: string, scope: Scope, at: Place): Piece[] {
@@ -43,7 +43,7 @@ export function variableOf(path: string, scope: Scope): Value | null {
   const [first, second] = keys;
   if ((first === "$env" || first === "$processEnvironment") && keys.length === 2 && NAME.test(String(second)))
     return { expression: `env.${second}`, kind: "text" };
-  // A capture may have a dot in its name.
+  // Try the longest prefix first, because the name of a captured variable may contain dots.
   for (let length = keys.length; length > 0; length--) {
     const value = scope.get(keys.slice(0, length).join("."));
     if (value === null) continue;
@@ -80,25 +80,25 @@ function joined(pieces: readonly Piece[], isRaw: boolean, absent: string): strin
   return texts.join("");
 }
 
-/** A plan's `default` replaces null too, which only `json` tells from a missing value. */
+/** Returns the filters for a missing value. `default` also replaces null, so `json` first turns null into "null". */
 function fallbackOf({ expression, isOptional, isNullable }: Value, absent: string): string {
   if (isOptional !== true) return "";
   return `${isNullable === true && absent !== "" ? ` | default(${expression} | json)` : ""} | default('${absent}')`;
 }
 
-/** Converts a template that gives text. `isRaw` is for the places where a plan would escape the values. */
+/** Converts a template whose result is text. Set `isRaw` where a plan would otherwise escape the values. */
 export function template(written: unknown, scope: Scope, at: Place, isRaw = false): string {
   const text = typeof written === "object" ? JSON.stringify(written) : String(written);
   return joined(piecesOf(text, scope, at), isRaw, "undefined");
 }
 
-/** Converts the value of a header or a parameter, which is empty if it is only a variable without a value. */
+/** Converts the value of a header or query parameter. A value that is just one undefined variable becomes empty. */
 export function field(written: unknown, scope: Scope, at: Place): string {
   const pieces = piecesOf(String(written ?? ""), scope, at);
   return joined(pieces, false, pieces.length === 1 ? "" : "undefined");
 }
 
-/** Artillery joins a list in a form with commas, where a plan would repeat the name. */
+/** Converts a form field. A list is joined with commas, as in Artillery. A plan would repeat the field instead. */
 export function formField(written: unknown, scope: Scope, at: Place): string {
   if (typeof written !== "string") return template(Array.isArray(written) ? written.join(",") : written, scope, at);
   const pieces = piecesOf(written, scope, at);
@@ -108,7 +108,7 @@ export function formField(written: unknown, scope: Scope, at: Place): string {
   return joined([{ value: { ...value, expression }, isCall: false }], false, "undefined");
 }
 
-/** Converts a JSON value whose strings and keys are templates. Under `json`, a plan needs a filter to keep a type. */
+/** Converts a JSON value whose strings and keys are templates. `filter` makes a lone variable keep its type. */
 export function jsonValue(written: unknown, scope: Scope, at: Place, filter = " | json"): unknown {
   if (Array.isArray(written)) return written.map((each, i) => jsonValue(each, scope, at.below(i), filter) ?? null);
   if (isMap(written)) {
@@ -130,7 +130,7 @@ export function jsonValue(written: unknown, scope: Scope, at: Place, filter = " 
   return `{{ ${value.typed ?? value.expression}${value.isOptional === true ? " | default(null)" : ""}${filter} }}`;
 }
 
-/** Returns an expression with the value of a template, which has the type of a lone variable and is otherwise text. */
+/** Converts a template to a plan expression. A lone variable keeps its type, and anything else becomes text. */
 export function expressionOf(written: unknown, scope: Scope, at: Place): string {
   if (typeof written !== "string") return JSON.stringify(written ?? null);
   const pieces = piecesOf(written, scope, at);
@@ -143,7 +143,7 @@ export function expressionOf(written: unknown, scope: Scope, at: Place): string 
   return parts.length < 2 ? (parts[0] ?? "''") : `concat(${parts.join(", ")})`;
 }
 
-/** Returns the typed expression of a value in a form that can stand beside any operator. */
+/** Returns the typed expression of a value, in parentheses if it needs them next to an operator. */
 export function grouped(value: Value, filter = ""): string {
   const expression = (value.typed ?? value.expression) + filter;
   return expression.includes(" ") ? `(${expression})` : expression;
@@ -154,19 +154,19 @@ export function hasTemplate(value: unknown): boolean {
 }
 
 /**
- * Fills the environment variables into a setting that the conversion computes with. One that is not set becomes a
+ * Fills environment variables into a setting whose value the converter needs now. A variable that is not set becomes a
  * plan's `{{ env.NAME }}`.
  */
 export function setting(written: unknown, env: Environment): unknown {
   return mapTexts(written, (text) => text.replace(ENVIRONMENT, (_, name: string) => env[name] ?? `{{ env.${name} }}`));
 }
 
-/** Converts a setting that the plan itself fills in, such as the target. */
+/** Rewrites a setting's environment variables to `{{ env.NAME }}`, for the plan to fill in later. */
 export function lateSetting(written: string): string {
   return setting(written, {}) as string;
 }
 
-/** Returns what a late setting would be with these environment variables. */
+/** Fills `env` into a result of `lateSetting`. A variable that is not set becomes empty. */
 export function presentOf(late: string, env: Environment): string {
   return late.replace(/\{\{ env\.(\w+) \}\}/g, (_, name: string) => env[name] ?? "");
 }

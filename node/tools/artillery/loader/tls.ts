@@ -4,7 +4,7 @@ import { TLS_KEYS, TLS_OPTIONS } from "../plan/client-options.ts";
 import type { Place } from "./notes.ts";
 import { type Values, mapOf } from "./values.ts";
 
-/** Returns nothing, or the key `tls`. `textOf` deals with the templates in a value. */
+/** Returns `{ tls }`, or `{}` if there are no TLS settings. `textOf` converts the templates in a value. */
 export function tlsOf(config: Values, at: Place, textOf: (written: string) => string = String): { tls?: Values } {
   const { rejectUnauthorized, ...others } = mapOf(config["tls"]);
   const tls: Values = {};

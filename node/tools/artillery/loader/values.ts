@@ -47,7 +47,7 @@ export function keysOf(path: string): (string | number)[] {
   );
 }
 
-/** Writes a string as a literal of a plan's expressions. Single quotes need no escaping in YAML's double quotes. */
+/** Writes a string literal for a plan's expression. It uses single quotes, which need no escaping in YAML strings. */
 export function quoted(text: string): string {
   return `'${JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'")}'`;
 }

@@ -13,7 +13,7 @@ import { type Values, listOf, mapOf } from "./values.ts";
 
 const PROTOCOL_HEADER = "sec-websocket-protocol";
 
-/** Splits a ws:// or wss:// target, which in a plan has no path. Returns null for any other target. */
+/** Splits a ws:// or wss:// target, because a plan's WebSocket target has no path. Null for other targets. */
 export function splitWsTarget(target: string): { readonly origin: string; readonly path: string } | null {
   const [, origin, path] = /^(wss?:\/\/[^/?]*)(.*)$/.exec(target) ?? [];
   return origin === undefined ? null : { origin, path: path! };
@@ -60,7 +60,7 @@ function openingOf(connect: Values, context: FlowContext, at: Place): Values {
   };
 }
 
-/** A step with `capture` or `match` waits for the next message, and has its own message under `payload`. */
+/** A step with `capture` or `match` sends its `payload`, if it has one, and then waits for the next message. */
 function messageOf(url: unknown, written: unknown, { scope, settings }: FlowContext, at: Place): Values[] {
   const options = mapOf(written);
   const waits = "capture" in options || "match" in options;

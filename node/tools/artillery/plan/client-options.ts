@@ -1,6 +1,6 @@
-// Lists the options that Artillery hands on to its HTTP client, got, and to its WebSocket client, ws.
+// Lists the options that Artillery passes to its HTTP client (`got`) and its WebSocket client (`ws`).
 
-/** Maps each option for TLS to its key in the `tls` of a plan. The two clients have different names for some. */
+/** Maps each TLS option to its key in a plan's `tls`. `got` and `ws` name some options differently. */
 export const TLS_KEYS: ReadonlyMap<string, string> = new Map([
   ["pfx", "pfx"],
   ["passphrase", "passphrase"],
@@ -15,11 +15,11 @@ export const TLS_KEYS: ReadonlyMap<string, string> = new Map([
 
 export const TLS_OPTIONS = ["rejectUnauthorized", ...TLS_KEYS.keys()];
 
-/** A script obeys these options of a request and of a WebSocket, and a plan cannot. */
+/** Request and WebSocket options that work only if the file runs as a script, not as a plan. */
 export const REQUEST_OPTIONS = ["searchParams", "username", "password", "https", "http2"];
 export const SOCKET_OPTIONS = ["origin", "auth", "proxy", "handshakeTimeout", "perMessageDeflate", ...TLS_OPTIONS];
 
-/** These options of a WebSocket would change what the target receives. Each has the value that applies here, if any. */
+/** WebSocket options that cannot be changed here, each with the only accepted value (null: it must be unset). */
 const FIXED_SOCKET_OPTIONS: Readonly<Record<string, unknown>> = {
   ...Object.fromEntries(
     "agent localAddress family ciphers minVersion maxVersion secureProtocol".split(" ").map((key) => [key, null]),

@@ -1,5 +1,4 @@
-// Holds what the loader, the load engine and the command line all need to know about Artillery: its names and its
-// durations.
+// Holds Artillery's metric names and duration format, shared by the loader, the load engine and the command line.
 
 import { percentDecoded } from "../../../common/percent-decoded.ts";
 import { codeOfReason } from "../../../common/reasons.ts";
@@ -7,13 +6,13 @@ import { codeOfReason } from "../../../common/reasons.ts";
 /** The flags, the engines and the plugins follow this release. */
 export const ARTILLERY_VERSION = "2.0.34";
 
-/** Artillery counts a user that a capture or a match has ended under this name. */
+/** Artillery's error name for a user that was ended by a failed capture or match. */
 export const FAILED_CAPTURE = "Failed capture or match";
 
-/** This counts the exceptions at which Artillery would have crashed. It is no part of the report. */
+/** The counter of exceptions that would have crashed Artillery. It is left out of the report. */
 export const UNCAUGHT = "vusers.uncaught";
 
-/** These names begin the built-in metrics, to which a processor must not add. */
+/** Matches built-in metric names and invalid names. A processor's metric with such a name gets a prefix. */
 const BUILT_IN =
   /^(?:\d|$|http_req|grpc_|ws_|data_(?:sent|received)$|iteration|dropped_iterations$|pacing_error$|checks$|messages$|failures$|vus(?:_|$)|group_duration$)/;
 
@@ -24,8 +23,8 @@ export function customMetricName(emitted: string): string {
 }
 
 /**
- * Returns the name under which the plugin metrics-by-endpoint counts a request, or "" if it leaves the request out.
- * `url` has the target before it.
+ * Returns the name under which the metrics-by-endpoint plugin counts a request, or "" if the plugin ignores the
+ * request. `url` must already include the target.
  */
 export function endpointName(url: string, name: unknown, target: string, options: Record<string, unknown>): string {
   if (name && options["useOnlyRequestNames"]) return String(name);
@@ -41,17 +40,17 @@ export function endpointName(url: string, name: unknown, target: string, options
 
 const URL_PARTS = /^(?:\w+:\/\/(?:[^/@]*@)?([^/:?#]*)(:\d+)?)?([^?#]*)([^#]*)/;
 
-/** Artillery always loads metrics-by-endpoint. `plugins` is the section of the file. */
+/** Returns the options of metrics-by-endpoint from `config.plugins`. Artillery loads it even if it is not listed. */
 export function endpointOptions(plugins: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return (plugins["metrics-by-endpoint"] as Record<string, unknown> | null | undefined) || { stripQueryString: true };
 }
 
-/** The metrics of metrics-by-endpoint begin with this. */
+/** Returns the prefix of the metric names of the metrics-by-endpoint plugin. */
 export function endpointPrefix(plugins: Readonly<Record<string, unknown>>): string {
   return String(endpointOptions(plugins)["metricsNamespace"] || "plugins.metrics-by-endpoint");
 }
 
-/** A response within this time satisfies a user, says the plugin apdex. */
+/** Returns the apdex plugin's threshold: a response within this time counts as "satisfied". */
 export function apdexThresholdMs(config: Readonly<Record<string, unknown>>): number {
   type Options = { threshold?: unknown } | null;
   const { apdex, plugins } = config as { apdex?: Options; plugins?: { apdex?: Options } };
@@ -78,7 +77,7 @@ export function artilleryErrorCode(kind: string, reason: string): string {
   return codeOfReason(reason) ?? { timeout: "ETIMEDOUT", reset: "ECONNRESET", refused: "ECONNREFUSED" }[kind] ?? reason;
 }
 
-/** Of the values of `connection`, only this one asks for something that the HTTP client does not do anyway. */
+/** True for `Connection: close`, the only value of that header that changes what the HTTP client does. */
 export function closesConnection(header: string, value: unknown): boolean {
   return header.toLowerCase() === "connection" && String(value).trim().toLowerCase() === "close";
 }

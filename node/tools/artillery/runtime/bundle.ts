@@ -4,7 +4,7 @@
 // oxlint-disable-next-line typescript/no-explicit-any
 export type Loose = Record<string, any>;
 
-/** These modules of Node only compute, so a processor gets them as they are. */
+/** These Node modules do no I/O, so a processor gets the real ones. */
 export const COMPUTING_MODULES: readonly string[] =
   `assert assert/strict buffer crypto events path path/posix querystring stream stream/consumers stream/promises
   stream/web url util util/types zlib`.split(/\s+/);
@@ -12,17 +12,17 @@ export const COMPUTING_MODULES: readonly string[] =
 /** A processor gets a substitute for these modules. */
 export const SUBSTITUTED_MODULES: readonly string[] = ["fs", "fs/promises", "process"];
 
-/** The compiled code is the body of an async function, which gets an object of this name. */
+/** The name of the parameter through which the compiled processor reaches loadswarm's runtime. */
 export const HOST = "__loadswarm";
 
-/** This stands for `$testId` in the `config` of a bundle, because the id of the run is not known before it is published. */
+/** A placeholder for `$testId` in a bundle's `config`, because the run's id is unknown until it is published. */
 export const TEST_ID_MARK = "{loadswarm:testId}";
 
 export interface CompiledProcessor {
   readonly code: string;
   /** The source map leads from `code` to the user's files. */
   readonly map: string;
-  /** Relative paths start at this folder of the publisher. */
+  /** The publisher's working directory, against which relative paths are resolved. */
   readonly cwd: string;
 }
 
@@ -30,14 +30,14 @@ export interface Payload {
   readonly rows: readonly (readonly unknown[])[];
   readonly fields: readonly string[];
   readonly order: "sequence" | "random" | "all";
-  /** With `loadAll`, this variable gets the row or all rows. */
+  /** With `loadAll`, the name of the variable that gets one row, or all rows if `order` is "all". */
   readonly name?: string;
 }
 
-/** Its JSON text is the file `ARTILLERY_BUNDLE` of the plan. The other files have their absolute paths as keys. */
+/** An Artillery test as agents get it: as JSON in the plan's file `ARTILLERY_BUNDLE`, beside files keyed by path. */
 export interface Bundle {
   readonly processor: CompiledProcessor;
-  /** The templates of `config` are filled in, as Artillery does before it starts. */
+  /** The file's `config` with its templates already filled in, as Artillery does before it starts. */
   readonly config: Loose;
   /** Each scenario has its `index` in the file, a `weight` above 0, an `engine` and a flat `flow`. */
   readonly scenarios: readonly Loose[];
@@ -55,7 +55,7 @@ export function refusedModuleText(name: string): string {
   return `Node's module ${name} is not available to a processor, which has ${allowed} and fs for reading`;
 }
 
-/** A single item may stand wherever Artillery takes a list. */
+/** Returns a value as a list. Artillery accepts a single item wherever it accepts a list. */
 // oxlint-disable-next-line typescript/no-explicit-any
 export function itemsOf(value: unknown): any[] {
   return Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];

@@ -8,12 +8,12 @@ import type { User } from "./user.ts";
 
 const require = createRequire(import.meta.url);
 
-/** Paths may have variables in them, so the cache starts afresh at this size. */
+/** The cache of JSON paths is cleared at this size, because variables can produce any number of paths. */
 const MAX_CACHED_PATHS = 1000;
 
 const queries = new Map<string, (document: unknown) => unknown[]>();
 
-/** Sets the variables, or returns what has failed and sets none. A `body` that is not text has been parsed already. */
+/** Sets all captured variables and returns null, or sets none and returns the error. `body` may be parsed JSON. */
 export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context }: User): string | null {
   const found: [string, unknown][] = [];
   let document: { value: unknown } | null | undefined;
@@ -70,7 +70,7 @@ function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose
   return all.at(index === "random" ? Math.floor(Math.random() * all.length) : index === "last" ? -1 : Number(index));
 }
 
-/** Artillery's library predates RFC 9535, and also takes JavaScript's operators, `.[0]`, `.0` and `.length`. */
+/** Compiles a JSON path. Beyond RFC 9535, Artillery accepts JavaScript's operators, `.[0]`, `.0` and `.length`. */
 function queryOf(written: string): (document: unknown) => unknown[] {
   if (queries.size >= MAX_CACHED_PATHS) queries.clear();
   return queries.getOrInsertComputed(written, () => {

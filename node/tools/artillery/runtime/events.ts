@@ -9,11 +9,11 @@ import { customMetricName } from "../plan/names.ts";
 
 type Kind = keyof typeof ARTILLERY_SERIES;
 
-/** There are only a few of these names, and they keep their series if made-up names fill the run's. */
+/** Artillery's few built-in names. Their series are reserved, so they survive if the run has too many series. */
 const FIXED_NAME = /^(?:(?:http|websocket|vusers|apdex)\.[\w.]{1,30}|plugins\.expect\.\w+)$/;
 /** Artillery cuts names to this length too. */
 const MAX_NAME_LENGTH = 1024;
-/** Names with an id in them never repeat, so the slots of further names are looked up each time. */
+/** How many names have their slot cached. It is limited because names that contain an id never repeat. */
 const MAX_CACHED_NAMES = 10_000;
 
 export class Metrics {
@@ -24,7 +24,7 @@ export class Metrics {
   readonly #slots = { counter: new Map<string, number>(), rate: new Map(), histogram: new Map() };
   readonly #custom = new Map<string, number>();
 
-  /** Without a scenario nothing is recorded, because Artillery's report leaves out `before` and `after`. */
+  /** If `scenario` is null, nothing is recorded, because Artillery's report leaves out `before` and `after`. */
   constructor(series: Recorder, scenario: string | null) {
     this.#series = series;
     this.#scenario = scenario;
@@ -52,7 +52,7 @@ export class Metrics {
     if (this.#scenario !== null) this.#series.observe(this.#slotOf("histogram", name), value);
   }
 
-  /** What a processor emits is also a custom metric, which thresholds, the summary and remote write see. */
+  /** Records a processor's metric, also as a custom metric for thresholds, the summary and remote write. */
   #emitted(kind: Kind, name: string, value: number): void {
     if (this.#scenario === null) return;
     const record = kind === "histogram" ? "observe" : "add";

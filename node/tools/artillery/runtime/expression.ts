@@ -6,7 +6,7 @@ const require = createRequire(import.meta.url);
 
 export type Expression = (valueOf: (name: string) => unknown) => unknown;
 
-/** The parser's time grows with the square of the nesting, which this bounds. */
+/** Limits an expression's length, because parsing time grows with the square of its nesting depth. */
 const MAX_LENGTH = 20_000;
 const FUNCTIONS = "abs ceil floor log max min random round sqrt".split(" ");
 /** Matches a quoted text, or a name and the parenthesis that may follow it. */
@@ -23,12 +23,12 @@ export function compileExpression(text: string): Expression {
   } catch (cause) {
     throw new SyntaxError("it is not an expression of filtrex 2", { cause });
   }
-  // filtrex would notice an unknown function only during the run.
+  // Reject unknown functions now. filtrex would notice them only when the expression is evaluated.
   for (const [, name = "", call] of text.matchAll(NAME))
     if (call !== undefined && !FUNCTIONS.includes(name) && !KEYWORDS.includes(name))
       throw new SyntaxError(`${name}() is not one of ${FUNCTIONS.join(", ")}`);
   return (valueOf) => {
-    // filtrex returns what the expression throws.
+    // filtrex returns an error instead of throwing it.
     const value = compiled(valueOf);
     if (value instanceof Error) throw value;
     return value;

@@ -1,4 +1,4 @@
-// The function `fetch` of a processor. It sends through the session of its user, so the allow-list and the lease apply.
+// Implements `fetch` for a processor. It sends through the user's session, so the allow-list and the lease apply.
 
 import { headerList, prepared, SHARED_CONNECTIONS } from "./request.ts";
 import { typeOfForm } from "./streamed-body.ts";
@@ -9,7 +9,7 @@ import { Failure, type User } from "./user.ts";
 const MAX_REDIRECTS = 20;
 const WITHOUT_BODY = [204, 205, 304];
 
-/** Node's own `fetch` sends these. */
+/** The default headers of Node's own `fetch`. */
 const DEFAULT_HEADERS = {
   accept: "*/*",
   "accept-encoding": "gzip, deflate",

@@ -1,4 +1,4 @@
-// The module `fs` of a processor. It reads the files that travel with the run, and nothing else.
+// Implements `fs` for a processor. It can only read the files that were sent with the run.
 
 import { resolve, sep } from "node:path";
 import { Readable } from "node:stream";
@@ -9,7 +9,7 @@ import type { Loose } from "./bundle.ts";
 export interface Files {
   /** Returns the bytes of the file at an absolute path, or null if there is none. */
   read(path: string): Uint8Array | null;
-  /** Returns the absolute paths of the files that may lie in a folder or below it. */
+  /** Returns absolute paths that include all files below `folder`. The caller filters out any others. */
   list(folder: string): readonly string[];
 }
 

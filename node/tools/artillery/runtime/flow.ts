@@ -7,11 +7,11 @@ import { fill, memberOf } from "./templates.ts";
 import type { Scope } from "./test.ts";
 import { Failure, type Task, type User } from "./user.ts";
 
-/** A loop lets the thread do other work after this many rounds, in case its steps wait for nothing. */
+/** A loop yields to the event loop after this many rounds, or steps that never wait would block the thread. */
 const ROUNDS_PER_TURN = 100;
 const DEFAULT_PARALLEL = 100;
 
-/** Compiles a step that sends. */
+/** Compiles a step that belongs to one engine, such as an HTTP request or a WebSocket message. */
 export type Engine = (step: Loose) => Task;
 
 export function sequenceOf(steps: unknown, scope: Scope, engine: Engine): Task {
@@ -51,7 +51,7 @@ function log(value: unknown, { scope }: User): undefined {
   scope.resources.log({ level: "info", text: typeof value === "object" ? JSON.stringify(value) : String(value) });
 }
 
-/** `whileTrue` is asked after each round, and replaces `count` and the end of `over`, unless the processor lacks it. */
+/** If the processor has the `whileTrue` function, it is called after each round and alone decides when to stop. */
 function loopOf({ count, over, whileTrue: named, loopValue, loopElement }: Loose, scope: Scope, round: Task): Task {
   const [counter, element] = [loopValue || "$loopCount", loopElement || "$loopElement"];
   return async (user) => {

@@ -26,7 +26,7 @@ export function httpFlowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<
   });
 }
 
-/** Plugins act after the hooks of the scenario and before those of the request, in the order of the file. */
+/** The hooks of the scenario and of the request. Plugins run between the two, in the order of the file. */
 interface Hooks {
   readonly ofScenario: readonly string[];
   readonly own: readonly string[];
@@ -35,7 +35,7 @@ interface Hooks {
 class RequestStep {
   readonly #scope: Scope;
   readonly #method: string;
-  /** All users get the same maps under `json` and `headers`, so what a hook changes in them stays, as under Artillery. */
+  /** The step as written. As in Artillery, users share its `json` and `headers`, so a hook's changes persist. */
   readonly #written: Loose;
   readonly #step: Step;
   readonly #hooks: { readonly before: Hooks; readonly after: Hooks; readonly onError: readonly string[] };
@@ -43,7 +43,7 @@ class RequestStep {
   readonly #isWanted: (user: User) => unknown;
   readonly #byEndpoint: Loose;
   readonly #prefix: string;
-  /** The plugin's name for the latest URL and name, which the next request most likely has too. */
+  /** Caches the last metrics-by-endpoint name, because the next request usually has the same URL and name. */
   #latest = { url: "", name: undefined as unknown, endpoint: "" };
 
   constructor(step: Loose, scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>) {
@@ -95,7 +95,7 @@ class RequestStep {
     let result: Result;
     try {
       const sent = isStreamed(params["body"]) ? await withReadBody(params, this.#step.name, user) : params;
-      // A body that nothing reads is only counted, so it may have any size.
+      // Keep the body only if something reads it. A discarded body has no size limit.
       result = await this.#send(sent, isSeen || readsBody(params["expect"]), user);
     } catch (error) {
       if (error instanceof Failure) await this.#onError(error, params, endpoint, user);
@@ -136,7 +136,7 @@ class RequestStep {
   }
 
   async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {
-    // Artillery tells no hook of a URL that it does not even try.
+    // Artillery does not call `onError` hooks for an invalid URL.
     if (code.startsWith("Invalid URL")) return;
     const { metrics } = this.#scope;
     const error = Object.assign(new Error(reason), { code });
@@ -209,7 +209,7 @@ class RequestStep {
   }
 }
 
-/** `ifTrue` is an expression or the name of a function. As under Artillery, the request is sent if either is at fault. */
+/** `ifTrue` is an expression or a function's name. As in Artillery, the request is sent if `ifTrue` throws. */
 function conditionOf({ probability, ifTrue }: Loose, { test }: Scope): (user: User) => unknown {
   let expression: ReturnType<typeof compileExpression> | undefined;
   return ({ context: { vars } }) => {

@@ -1,4 +1,4 @@
-// Gives a request or a WebSocket the settings for TLS and the proxy that its own options ask for.
+// Builds the TLS and proxy settings of a request or WebSocket from its options.
 
 import { type Network, networkOf } from "../../../engine/base/network.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
@@ -6,7 +6,7 @@ import type { Plan } from "../../../plan/types.ts";
 import { TLS_KEYS } from "../plan/client-options.ts";
 import { itemsOf, type Loose } from "./bundle.ts";
 
-/** A hook can give each user a certificate of its own, so the cache starts afresh at this size. */
+/** The cache of networks is cleared at this size, because a hook can give each user a different certificate. */
 const MAX_CACHED = 1000;
 
 export class Networks {
@@ -17,14 +17,14 @@ export class Networks {
   readonly #others = new Map<string, Network | undefined>();
 
   constructor(plan: Plan, config: Loose, inputs: RunInputs) {
-    // An Artillery user has an HTTP agent of its own, so it finds no TLS session to resume unless there is a pool.
+    // Resume TLS sessions only with `http.pool`. Without it, each Artillery user has its own HTTP agent.
     this.#plan = { ...plan, tls: { ...plan.tls, resume: config["http"]?.pool !== undefined } };
     this.#inputs = inputs;
     this.#ofConfig = config["tls"] ?? {};
     this.#usual = networkOf(this.#plan, inputs);
   }
 
-  /** Certificates and keys in `options` are their contents. What equals `config.tls` is in the plan already. */
+  /** `options` holds certificates and keys as contents, not paths. Values from `config.tls` are already in the plan. */
   of(options?: Loose, proxy?: string): Network | undefined {
     const own: Loose = {};
     for (const name in options) {

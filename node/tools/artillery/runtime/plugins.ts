@@ -62,7 +62,7 @@ export function readsBody(written: unknown): boolean {
   return keys.some((key) => !["statusCode", "notStatusCode", "hasHeader", "headerEquals", "cdnHit"].includes(key));
 }
 
-/** Of an item of a list, only the first key counts. */
+/** Evaluates a request's expectations. As in Artillery, only the first key of each list item counts. */
 export function verdictsOf(written: unknown, response: Loose, options: Loose, context: TemplateContext): Verdict[] {
   const entries = Array.isArray(written)
     ? written.flatMap((item) => Object.entries(item ?? {}).slice(0, 1))
@@ -78,7 +78,7 @@ export function verdictsOf(written: unknown, response: Loose, options: Loose, co
     try {
       return { type, check, passed: Boolean(EXPECTATIONS[key]!(expected, response, body)) };
     } catch {
-      // A pattern or a path that is not valid holds for no response.
+      // An invalid pattern or path fails the expectation.
       return { type, check, passed: false };
     }
   });
@@ -91,14 +91,14 @@ export function countApdex({ startMs, endMs }: Exchange, thresholdMs: number, me
   metrics.count("apdex.frustrated", Number(totalMs > 4 * thresholdMs));
 }
 
-/** Earlier versions of the plugin fake-data had these names, each after `rand`. */
+/** Pairs of old and current names in the fake-data plugin: `Email:internetEmail` also defines `$randEmail`. */
 const OLDER_NAMES = `Email:internetEmail FullName:personFullName FirstName:personFirstName LastName:personLastName
   UserName:internetUsername Password:internetPassword Uuid:stringUuid PhoneNumber:phoneNumber City:locationCity
   Country:locationCountry StreetAddress:locationStreetAddress ZipCode:locationZipCode CompanyName:companyName
   Number:numberInt Boolean:datatypeBoolean Url:internetUrl Ip:internetIpv4 Word:loremWord Sentence:loremSentence
   Paragraph:loremParagraph Text:loremText JobTitle:personJobTitle Color:colorHuman ProductName:commerceProductName`;
 
-/** Returns Faker's functions under names such as `$internetEmail`. `options` has the argument of each. */
+/** Returns Faker's functions under names such as `$internetEmail`. `options` maps each name to its argument. */
 export function fakeFunctions(options: Loose): Loose {
   const { faker } = require("@faker-js/faker/locale/en") as { faker: Loose };
   const functions: Loose = {};

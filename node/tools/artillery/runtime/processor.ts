@@ -1,4 +1,4 @@
-// Evaluates a compiled processor, once for all users of a thread, and finds the places of its errors in the user's files.
+// Evaluates a compiled processor once per thread, and maps its errors to positions in the original source files.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import crypto from "node:crypto";
@@ -12,11 +12,11 @@ import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedMod
 import { type Files, fsModule } from "./files.ts";
 import { chunksOf } from "./streamed-body.ts";
 
-/** Code of the processor runs on behalf of a user, also when a timer or a promise continues it. */
+/** The virtual user for which processor code runs. `owners` tracks it across timers and promises. */
 export interface Owner {
-  /** Maps each timer that has yet to fire to the time, as `performance.now()` has it, until which it is worth waiting for. */
+  /** Maps each pending timer to a `performance.now()` time. Until then, a function may be waiting for that timer. */
   readonly timers: Map<unknown, number>;
-  /** The processor has thrown where nothing catches it. */
+  /** Called when processor code throws and nothing catches the error. */
   onUncaught(error: unknown): void;
 }
 
@@ -28,19 +28,19 @@ export interface Surroundings {
   readonly env: Record<string, string>;
   readonly files: Files;
   log(line: LogLine): void;
-  /** This is absent while the publisher inspects the processor, when there is no user. */
+  /** Undefined while the loader inspects the processor, because no virtual user exists then. */
   readonly fetch?: Fetch;
 }
 
-/** A function that keeps a timer or a WebSocket busy fails if it has not called back after this time. */
+/** The longest wait for a function's callback, even if the function has timers or WebSocket traffic. */
 export const MAX_CALLBACK_WAIT_MS = 600_000;
-/** An interval never ends by itself, so it excuses a function only for this long. */
+/** A `setInterval` never ends by itself, so it extends the wait for a function's callback only by this much. */
 const MAX_POLLING_MS = 30_000;
 
 const FILENAME = "artillery-processor";
 const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?artillery-processor:(\d+):(\d+)\)?$/gm;
 
-/** These globals of Node only compute. They are passed as parameters, which are much faster to read than a proxy. */
+/** Node's globals that do no I/O. They are passed as parameters, which are much faster to read than the proxy. */
 const STANDARD_NAMES = `AbortController AbortSignal AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array
   Blob Boolean Buffer DOMException DataView Date Error EvalError Event EventTarget Float32Array Float64Array Function
   Infinity Int16Array Int32Array Int8Array Intl Iterator JSON Map Math NaN Number Object Promise Proxy RangeError
@@ -48,7 +48,7 @@ const STANDARD_NAMES = `AbortController AbortSignal AggregateError Array ArrayBu
   URLSearchParams Uint16Array Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakRef WeakSet atob btoa clearImmediate
   decodeURI decodeURIComponent encodeURI encodeURIComponent escape isFinite isNaN parseFloat parseInt performance
   queueMicrotask setImmediate structuredClone undefined unescape`.split(/\s+/);
-/** Node loads a library for each of these when it is first read. */
+/** These globals are read lazily, because Node loads a library on the first access. */
 const LAZY_NAMES = ["File", "FormData", "Headers", "ReadableStream", "Request", "Response"];
 
 export class Processor {
@@ -89,7 +89,7 @@ export class Processor {
     });
   }
 
-  /** Returns where an exported function stands, or "" if it has no text of its own. */
+  /** Returns the `file:line:column` of an exported function, or "" if its source is not in the bundle. */
   placeOf(name: string): string {
     return this.#descriptions.getOrInsertComputed(name, () => {
       const { code } = this.#compiled;
@@ -103,7 +103,7 @@ export class Processor {
     const map = (this.#map ??= new TraceMap(this.#compiled.map));
     let found = originalPositionFor(map, { line, column });
     if (found.source === null) found = originalPositionFor(map, { line, column, bias: LEAST_UPPER_BOUND });
-    // The loader's own modules have names that begin with a namespace.
+    // Skip the modules that the bundler generated. Their names begin with "node:" or "<".
     if (found.source === null || /^(?:node:|<)/.test(found.source)) return "";
     return `${decodeURI(found.source)}:${found.line}:${found.column + 1}`;
   }
@@ -114,10 +114,10 @@ export class Processor {
     else owner.onUncaught(error);
   }
 
-  /** The code is strict, so that `this` never is the real global object. The proxy still lets it assign to new names. */
+  /** Runs the code in strict mode, so `this` is never the real global object. The proxy allows undeclared names. */
   #evaluate(): Promise<void> {
     const globals = this.#globals();
-    // A library that finds the real global object must send as the user too, so that its requests count.
+    // Replace the real `fetch` too, so that requests count even if a library finds the real global object.
     if (process.permission !== undefined) globalThis.fetch = globals["fetch"];
     const scope = new Proxy(globals, { has: () => true });
     const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;
@@ -220,7 +220,7 @@ const PROCESS = {
   uptime: () => process.uptime(),
   memoryUsage: () => process.memoryUsage(),
   nextTick: (callback: () => void, ...args: unknown[]) => process.nextTick(callback, ...args),
-  // A thread is ended without an event, so a listener would never be called.
+  // Listeners are ignored, because a thread ends without emitting any process event.
   on() {},
   once() {},
   emitWarning() {},
@@ -229,7 +229,7 @@ const PROCESS = {
   },
 };
 
-/** A package may import a module that it does not use on the way that the processor takes, so only a use throws. */
+/** Returns a stub for a forbidden module. It throws only on use, as a package may import it without using it. */
 function refused(name: string): unknown {
   const refuse = (): never => {
     throw new Error(refusedModuleText(name));

@@ -1,4 +1,4 @@
-// Turns the parameters of an Artillery request, as its hooks have left them, into a request for a driver.
+// Turns the parameters of an Artillery request, after its hooks have run, into a request for a driver.
 
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
@@ -19,14 +19,14 @@ const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const OWN_CONNECTION: HttpOptions = { pool: "per-iteration", passesHeaders: true };
 export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared", passesHeaders: true };
-/** Artillery gives its users no agent for HTTP/2, so they share the default one. */
+/** HTTP/2 connections are shared, because Artillery's users all use the default HTTP agent for HTTP/2. */
 const HTTP2: HttpOptions = { pool: "shared", version: "auto", streams: 100 };
 
 export function withTarget(url: unknown, config: Loose): unknown {
   return typeof url === "string" && url.startsWith("/") ? config["target"] + url : url;
 }
 
-/** Fills in the templates of `params` in place, because later hooks see them so. `written` is the step in the file. */
+/** Fills in the templates of `params` in place, so later hooks see the values. `written` is the step in the file. */
 export function fillParams(params: Loose, written: Loose, { context, scope: { config } }: User): void {
   if (params["json"]) {
     params["json"] = fill(params["json"], context);
@@ -49,7 +49,7 @@ export function fillParams(params: Loose, written: Loose, { context, scope: { co
   params["headers"] = headers;
 }
 
-/** Returns the parameters with the bytes of their streamed body. Rejects with a Failure if it cannot be read. */
+/** Returns `params` with the streamed body read into bytes. Rejects with a Failure if it cannot be read. */
 export async function withReadBody(params: Loose, step: string, user: User): Promise<Loose> {
   const file = fileOf(pathOfWhole(params["body"]), user);
   if (file !== null) return { ...params, body: file };
@@ -157,7 +157,7 @@ function bodyOf(params: Loose, headers: Loose, user: User, refuse: (reason: stri
   return refuse("the body is no text, bytes, stream or form; use json for a map");
 }
 
-/** A stream of a whole file stands for that file, whose bytes all users share. */
+/** Returns a stream's path if it reads a whole file. That file's shared bytes can then be sent without a copy. */
 function pathOfWhole({ path, start, end }: Loose): unknown {
   return start || Number.isFinite(end) ? undefined : path;
 }
@@ -192,7 +192,7 @@ function partOf(
   return [Buffer.from(head), bytes ?? Buffer.from(String(value)), Buffer.from("\r\n")];
 }
 
-/** Returns the header of W3C Trace Context, with the prefix by which Artillery marks its traces. */
+/** Returns a W3C `traceparent` header. Its trace id starts with Artillery's `traceIdPrefix`. */
 function traceparentOf({ sampled = true, traceIdPrefix = "" }: Loose): string {
   const prefix =
     String(traceIdPrefix)

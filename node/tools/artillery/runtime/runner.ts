@@ -20,13 +20,13 @@ import { type Task, User } from "./user.ts";
 
 const require = createRequire(import.meta.url);
 
-/** The users get what `before` has left in its variables and in `process.env`. */
+/** The variables and the `process.env` that `before` passes on to the users. */
 interface Inherited {
   readonly vars?: Loose;
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** The scenarios of a run have the same resources in one thread, and so share the state of the processor. */
+/** The loaded test, keyed by the run's resources, so that a thread's scenarios share one processor instance. */
 const loaded = new WeakMap<object, Test>();
 
 function testOf(plan: Plan, { resources, run }: SessionContext): Test {
@@ -69,7 +69,7 @@ export class ArtilleryRunner implements Runner {
     return new User(scope, session, context, this.#flows[branch]!, onEnd);
   }
 
-  /** A user keeps nothing for the next one, so no VU has state to lose. */
+  /** Drops the sessions of these VUs. No state is lost, because Artillery users share nothing between iterations. */
   release(vus: readonly number[]): void {
     const { context } = this.#scope;
     for (const vu of vus) this.#sessions.delete(vu);
@@ -129,7 +129,7 @@ class Contexts {
     this.#variables = Object.entries(config["variables"] ?? {});
   }
 
-  /** `k` numbers the users of the whole swarm. */
+  /** `k` is the user's number across the whole swarm. */
   of(scenario: Loose, k: number, session: Session): User["context"] {
     const { config, test } = this.#scope;
     const vars: Loose = { ...(this.#common ??= this.#commonVariables()) };
@@ -150,7 +150,7 @@ class Contexts {
     };
   }
 
-  /** A thread loads the test before setup has run, so this is read with its first user. */
+  /** Called for the first user instead of in the constructor, because setup has not run when a thread loads the test. */
   #commonVariables(): Loose {
     const { test, resources } = this.#scope;
     const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;
@@ -175,7 +175,7 @@ function sampleOf<T>(list: readonly T[]): T {
   return list[Math.floor(Math.random() * list.length)]!;
 }
 
-/** Processors reach the cookies of a user through these methods of Artillery's jar. */
+/** The methods of Artillery's cookie jar that processors use, as `context._jar`. */
 class Jar {
   readonly #session: Session;
 

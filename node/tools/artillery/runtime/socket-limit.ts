@@ -8,7 +8,7 @@ export class SocketLimit {
     this.#max = max;
   }
 
-  /** Calls `start` when a connection is free. The returned function gives up that connection or the place in the queue. */
+  /** Calls `start` when a connection is free. The returned function releases the connection or leaves the queue. */
   take(origin: string, start: () => void): () => void {
     const state = this.#origins.getOrInsertComputed(origin, () => ({ busy: 0, waiting: new Set() }));
     if (state.busy >= this.#max) state.waiting.add(start);

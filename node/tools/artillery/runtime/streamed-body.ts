@@ -3,12 +3,12 @@
 import { PassThrough, type Stream } from "node:stream";
 import type { Loose } from "./bundle.ts";
 
-/** Each user holds its body in memory. A higher limit lets a stream without an end take more before it fails. */
+/** Each user holds its body in memory. With a higher limit, an endless stream uses more memory before it fails. */
 const MAX_BODY_BYTES = 256 * 2 ** 20;
 
 export interface ReadBody {
   readonly bytes: Uint8Array;
-  /** A form brings its type, which names the boundary between its parts. */
+  /** The content type of a form, which includes the boundary between its parts. Null for any other body. */
   readonly contentType: string | null;
 }
 
@@ -18,7 +18,7 @@ export function isStreamed(body: unknown): body is Loose {
   return "pipe" in body || Symbol.asyncIterator in body || Symbol.iterator in body;
 }
 
-/** The package `form-data` makes a stream of Node's first kind, which cannot be iterated. */
+/** Makes a stream iterable. The package `form-data` creates a legacy Node stream, which is not. */
 export function chunksOf(stream: Stream): AsyncIterator<Uint8Array> {
   const through = new PassThrough();
   stream.on("error", (error) => through.destroy(error)).pipe(through);
@@ -50,13 +50,13 @@ async function read(body: Loose, untilMs: number): Promise<ReadBody> {
     chunks.push(Buffer.from(chunk));
     sizeBytes += chunks.at(-1)!.length;
     if (sizeBytes > MAX_BODY_BYTES) throw new Error(`it has more than ${MAX_BODY_BYTES / 2 ** 20} MiB`);
-    // A generator that never waits gives the timer no turn.
+    // Check the time here too, because a generator that never waits keeps the timer from firing.
     if (performance.now() > untilMs) throw timedOut();
   }
   return { bytes: Buffer.concat(chunks), contentType: typeOfForm(body) };
 }
 
-/** The form may be that of a package such as `formdata-node`, which Node does not encode. */
+/** Copies the form first, because Node cannot encode one from a package such as `formdata-node`. */
 async function encoded(given: FormData): Promise<ReadBody> {
   const form = new FormData();
   for (const [name, value] of given.entries()) {

@@ -9,13 +9,13 @@ export interface TemplateContext {
 
 const CALL = /\{\{\s*(\$\w+)\s*\(([\w,\s]*)\)\s*\}\}/;
 const VARIABLE = /\{\{\{?([\s$\w.[\]'"-]+)\}\}\}?/;
-/** The value of a variable is a template too. One that names itself would never end. */
+/** A variable's value may contain templates too. This limit stops a variable that refers to itself. */
 const MAX_DEPTH = 10;
-/** Hooks can make up new templates without end, so the cache starts afresh at this size. */
+/** The cache of parsed templates is cleared at this size, because hooks can create any number of templates. */
 const MAX_CACHED = 5000;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-/** Literal text and the paths of variables alternate. A text with a call is null. */
+/** Caches templates as alternating literal text and variable paths. Null marks a template with a function call. */
 const parsed = new Map<string, string[] | null>();
 
 export const FUNCTIONS = {
@@ -41,7 +41,7 @@ export function fill(value: unknown, context: TemplateContext, depth = 0): any {
   return copy;
 }
 
-/** A map that a variable brings into another map is filled in too. */
+/** Fills in a member of a map or list. If a variable yields an object there, its templates are filled in too. */
 function fillMember(value: unknown, context: TemplateContext, depth: number): unknown {
   const filled = fill(value, context, depth);
   const isBrought = typeof value === "string" && typeof filled === "object" && depth < MAX_DEPTH;
@@ -61,7 +61,7 @@ function fillText(text: string, context: TemplateContext, depth: number): unknow
   return depth < MAX_DEPTH ? fill(result, context, depth + 1) : result;
 }
 
-/** Only numbers can be arguments. A function that does not exist makes the whole text undefined. */
+/** Fills in a function call. Only simple literals work as arguments. An unknown function gives undefined. */
 function fillCall(text: string, context: TemplateContext, depth: number): unknown {
   const [call, name, list] = CALL.exec(text)!;
   const args = list!.trim() === "" ? [] : list!.split(",").map(argumentOf);
@@ -95,7 +95,7 @@ export function pathOf(path: string): string[] {
   return Array.from(path.matchAll(/\[(["'])(.*?)\1\]|[^.[\]]+/g), ([word, , quoted]) => quoted ?? word);
 }
 
-/** A member whose name is the whole path comes first. */
+/** Looks up a dotted path. A key that equals the whole path takes priority. */
 export function memberOf(root: Loose, path: string): unknown {
   const whole: unknown = root[path];
   return whole !== undefined ? whole : pathOf(path).reduce<Loose | undefined>((value, key) => value?.[key], root);

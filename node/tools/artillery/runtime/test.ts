@@ -22,7 +22,7 @@ import { Networks } from "./networks.ts";
 import { type Fetch, Processor } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
 
-/** A processor can make up URLs without end. Further ones share an operation, and are not warned about. */
+/** Limits the step names for `fetch` and the logged warnings, because a processor can create any number of URLs. */
 const MAX_NAMES = 1000;
 const DEFAULT_TIMEOUT_SECONDS = 10;
 const BELOW_400 = { ...NO_EVALUATION, isExpected: ({ status }: Exchange) => status < 400 };
@@ -68,14 +68,14 @@ export class Scope {
   readonly resources: RunResources;
   readonly metrics: Metrics;
   readonly networks: Networks;
-  /** The users of this thread share `config.http.pool`, as those of a worker do under Artillery. */
+  /** The limit of `config.http.pool`. It is per thread, as it is per worker in Artillery. */
   readonly pool: SocketLimit | null;
   readonly timeoutSeconds: number;
   /** Artillery applies no plugin to `before` and `after`. */
   readonly plugins: Loose;
   /** This is the name of the plan's scenario, or that of the phase. */
   readonly name: string;
-  /** Node's own `fetch` ignores the proxy variables. */
+  /** The network settings for `fetch`. Like Node's own `fetch`, they ignore the proxy environment variables. */
   readonly networkOfFetch: Network | undefined;
   readonly skipsThinking: boolean;
   readonly #failures = new Map<string, StepFailures>();
@@ -104,7 +104,7 @@ export class Scope {
     this.#failedSlot = isJudged ? context.arena.series.intern(failed, "rate") : -1;
   }
 
-  /** Returns what every operation of a step needs, and its tags. A name that a processor made up is not reserved. */
+  /** Returns the constructor arguments of a step's `Operation`. Pass `isReserved: false` for a processor's own names. */
   baseOf(name: string, protocol: "http" | "ws", own: Readonly<Record<string, string>>, isReserved = true) {
     const { context } = this;
     const failures = new StepFailures(context.arena.series, this.name, name, NO_EVALUATION, isReserved);
@@ -127,12 +127,12 @@ export class Scope {
     return this.#failures.getOrInsertComputed(name, () => new StepFailures(series, this.name, name, NO_EVALUATION));
   }
 
-  /** Records the rate `iteration_failed` if the plan declares it, which it does for a threshold. */
+  /** Records the `iteration_failed` rate. The plan declares that metric only if a threshold uses it. */
   recordOutcome(hasFailed: boolean): void {
     if (this.#failedSlot >= 0) this.context.arena.series.hit(this.#failedSlot, hasFailed);
   }
 
-  /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
+  /** Counts and logs a host that the agent's allow-list refused, and returns the logged message. */
   recordRefusal(origin: string, refusal: Exchange): string {
     const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     const { series } = this.context.arena;

@@ -1,4 +1,4 @@
-// Carries a request through its redirects. As under Artillery, each request on the wire counts on its own.
+// Sends a request and follows its redirects. As in Artillery, each redirect counts as a separate request.
 
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
 import { decoded } from "../../../engine/javascript/decoding.ts";
@@ -12,7 +12,7 @@ const HTTP_ORIGINS = { has: (origin: string) => origin.startsWith("http") };
 
 export interface Transfer {
   readonly step: Step;
-  /** A redirect beyond this number is an error. With 0, it is the response. */
+  /** More redirects than this are an error. With 0, a redirect is returned as the response. */
   readonly maxRedirects: number;
   /** If true, the request is a step of the flow, so it has the user's cookies and counts in Artillery's metrics. */
   readonly isOfFlow: boolean;

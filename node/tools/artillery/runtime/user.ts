@@ -13,7 +13,7 @@ import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
 import type { Scope } from "./test.ts";
 
-/** A function fails if it has not called back after this time, or the file's timeout, and waits for nothing of its own. */
+/** How long to wait for the callback of a function with nothing pending. A longer `timeout` in the file wins. */
 const MIN_CALLBACK_WAIT_MS = 10_000;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -24,7 +24,7 @@ export class Failure {
   /** Artillery counts the error under this name. */
   readonly code: string;
   readonly reason: string;
-  /** This is set if code of the processor is at fault. */
+  /** The stack trace. Set only if the processor's code caused the failure. */
   readonly stack: string | null;
 
   constructor(source: string, code: string, reason = code, stack: string | null = null) {
@@ -39,11 +39,11 @@ export type Task = (user: User) => Promise<unknown> | undefined;
 
 /** Says how a function of the processor reports its end. */
 export interface Convention {
-  /** If true, the value that an async function resolves to counts as an error, as in the hooks of a request. */
+  /** If true, an async function that resolves to a truthy value has failed. Request hooks work this way. */
   readonly failsWithResult?: boolean;
-  /** If true, the argument of the callback is a result and no error. */
+  /** If true, the callback's argument is a result instead of an error. */
   readonly givesValue?: boolean;
-  /** If true, Artillery does not catch what the function throws, unless that is async. */
+  /** If true, a synchronous exception from the function would crash Artillery, so it counts as uncaught. */
   readonly isUnguarded?: boolean;
 }
 
@@ -58,23 +58,23 @@ export class User implements Iteration, Owner {
   readonly context: TemplateContext & Loose;
   /** Artillery sends no cookies until the target has set one. */
   usesCookies: boolean;
-  /** This counts the messages of the user's WebSocket, which show that a function has something to wait for. */
+  /** The number of WebSocket messages received. While it grows, a function that has not called back gets more time. */
   messages = 0;
   isOver = false;
-  /** This says why the user did not complete. */
+  /** Why the user failed or was stopped, or null. */
   error: string | null = null;
   readonly #flow: Task;
   readonly #onEnd: OnEnded;
   readonly #requests = new Set<Promise<Exchange>>();
-  /** These are the user's pauses, and the timers that watch its functions. */
+  /** The timers of the user's pauses and callback timeouts. */
   readonly #waits = new Set<NodeJS.Timeout>();
-  /** Each of these gives up a connection that the user holds or waits for. */
+  /** Functions that release a connection which the user holds or is queued for. */
   readonly #releases = new Set<() => void>();
   #ownLimit: SocketLimit | undefined;
   #timers: Owner["timers"] | null = null;
   #startMs = 0;
   #hasEnded = false;
-  /** This function of the processor was called last. */
+  /** The name of the processor function that was called last. */
   #called = "processor";
   #openCalls = 0;
 
@@ -114,7 +114,7 @@ export class User implements Iteration, Owner {
     else this.#finish(failure);
   }
 
-  /** Resolves when the request has ended. Like every wait of a user, it never settles once the user has ended. */
+  /** Resolves when the request has ended. Never settles once the user has ended, which stops the user's flow. */
   send(operation: Operation, request: PreparedRequest): Promise<Exchange> {
     const { promise, resolve } = Promise.withResolvers<Exchange>();
     if (this.isOver) return promise;
@@ -133,7 +133,7 @@ export class User implements Iteration, Owner {
     return promise;
   }
 
-  /** Without a pool, a user has one connection to each origin, on which even parallel steps take turns. */
+  /** Waits for a free connection, then sends. Without a pool, a user has only one connection per origin. */
   async sendInTurn(operation: Operation, request: PreparedRequest): Promise<Exchange> {
     if (this.isOver) return this.send(operation, request);
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -213,7 +213,7 @@ export class User implements Iteration, Owner {
     try {
       if (!processor.isReady) await processor.ready;
       await this.#flow(this);
-      // A processor need not wait for its own requests.
+      // Wait for requests that the processor started but did not await.
       while (this.#requests.size > 0) await Promise.all(this.#requests);
       this.#finish(null);
     } catch (error) {
@@ -228,7 +228,7 @@ export class User implements Iteration, Owner {
     const stack = described.includes("\n    at ") ? described : `${described}\n    at ${this.#placeOf(name)}`;
     const [text, ...frames] = stack.split("\n    at ");
     const place = frames.find((frame) => !frame.includes("node_modules/")) ?? frames[0];
-    // A long message is cut, so that it does not push the place out of the reason.
+    // Truncate a long message, so that the source position still fits in the reason.
     const short = this.scope.context.arena.series.mask(text!).slice(0, 150);
     return new Failure(name, String(code || message), `${short} at ${place}`, stack);
   }
@@ -262,7 +262,7 @@ export class User implements Iteration, Owner {
       else scope.logOnce(stack, "error");
     }
     session.complete(endMs);
-    // A flow that waits for nothing would otherwise never let the thread do anything else.
+    // End asynchronously, or a flow that never waits would block the thread.
     setImmediate(() => this.#end());
   }
 

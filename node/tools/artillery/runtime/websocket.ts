@@ -37,7 +37,7 @@ export function webSocketFlowOf({ flow }: Loose, scope: Scope, tags: Readonly<Re
   };
 }
 
-/** Returns the arguments of the connection in the form in which a `connect` function gets them. */
+/** Returns the connection's target, subprotocols and options. A `connect` function may change them first. */
 async function destinationOf(connect: unknown, user: User): Promise<Loose> {
   const { config } = user.scope;
   const own: Loose = isPlain(connect) ? connect : { target: connect };
@@ -53,7 +53,7 @@ async function destinationOf(connect: unknown, user: User): Promise<Loose> {
   return destination;
 }
 
-/** A step with `capture` or `match` waits for the next message, and has its own message under `payload`. */
+/** A step with `capture` or `match` sends its `payload`, if it has one, and then waits for the next message. */
 async function converse(written: Loose, link: Link, user: User): Promise<void> {
   const { metrics, config } = user.scope;
   const waits = isPlain(written) && ("capture" in written || "match" in written);
@@ -81,7 +81,7 @@ async function converse(written: Loose, link: Link, user: User): Promise<void> {
   if (missed !== null) throw new Failure(NAME, FAILED_CAPTURE, missed);
 }
 
-/** As in a script, a handshake does not count as a request. */
+/** Records a WebSocket handshake. As in a k6 script, it does not count as an HTTP request. */
 class Handshake extends Operation {
   override record(request: PreparedRequest, exchange: Exchange): boolean {
     const isFailed = exchange.error !== null || exchange.status !== SWITCHING_PROTOCOLS;
@@ -97,9 +97,9 @@ class Handshake extends Operation {
   }
 }
 
-/** Holds a user's connection, and holds its messages back while the lease has lapsed. */
+/** Wraps a user's WebSocket connection, and queues its messages while the agent has no lease. */
 class Link implements Adopter, Waiter {
-  /** A processor gets this as `context.ws`. It has the usual members of the class of the package `ws`. */
+  /** A processor gets this object as `context.ws`. It imitates the common members of the `ws` package's WebSocket. */
   readonly socket: EventEmitter & Loose = new EventEmitter().setMaxListeners(0);
   readonly #user: User;
   readonly #handshake: Handshake;
@@ -202,7 +202,7 @@ class Link implements Adopter, Waiter {
     this.#emit("close", [code, Buffer.from(reason)], { code, reason });
   }
 
-  /** Each event has a turn of its own, so that the step after a handshake or a message can listen for the next one. */
+  /** Emits each event in a separate turn of the event loop, so that the next step can add its listener in time. */
   #emit(type: string, args: readonly unknown[], event: object): void {
     const { socket } = this;
     const deliver = (): void => {

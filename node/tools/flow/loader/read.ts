@@ -18,7 +18,7 @@ export const read: Reader = (input, context) => {
     maxFilesBytes: options["max-files-size"] ?? undefined,
   });
   for (const warning of loaded.warnings) {
-    // An agent uses --target-url for POST /tests, whatever the plan's target is.
+    // On an agent, --target-url also serves POST /tests, so do not warn that this plan ignores it.
     if (origin === "user" || warning.topic !== "target-url-ignored") context.warn({ file: input.name, ...warning });
   }
   return withOverrides(input, loaded, context);

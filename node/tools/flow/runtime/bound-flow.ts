@@ -1,4 +1,4 @@
-// Binds a compiled flow to the drivers and the arena of one thread, and records what belongs to no single request.
+// Binds a compiled flow to one thread's drivers and arena, and records the metrics of iterations and groups.
 
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
@@ -14,7 +14,7 @@ import { NO_EVALUATION } from "./request.ts";
 export interface FlowOptions {
   /** If true, think steps take no time. */
   readonly skipsThinking?: boolean;
-  /** The flow is that of this phase. */
+  /** Set if the flow is that of setup or teardown. */
   readonly phase?: Phase;
 }
 
@@ -41,7 +41,7 @@ export class BoundFlow {
 
   /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, options: FlowOptions) {
-    // Values beyond this many are folded in the arena, so remembering them would only let memory grow.
+    // Cache at most MAX_SERIES operations. The arena merges any further tag values into one overflow series.
     const budget = { left: MAX_SERIES };
     this.instructions = flow.instructions.map((each) =>
       each.kind === "request" ? new BoundRequest(each, flow, context, budget) : each,
@@ -62,7 +62,7 @@ export class BoundFlow {
     if (this.#rateSlot >= 0) this.#context.arena.series.hit(this.#rateSlot, hasEndedEarly);
   }
 
-  /** A phase is no iteration of the run, and it reports its failure in its result. */
+  /** Records why an iteration failed. Setup and teardown are skipped, as they report failures in their result. */
   recordFailure({ kind, step, reason }: Failure): void {
     if (this.options.phase !== undefined) return;
     let failures = this.#failures.get(step);

@@ -11,7 +11,7 @@ import type { Flow } from "./flow.ts";
 import type { CompiledRequest } from "./request.ts";
 import type { Variables } from "./values/variables.ts";
 
-/** The steps of a flow share this count of the operations that they may still remember. */
+/** How many more operations may be cached. All steps of a flow share one budget. */
 export interface OperationBudget {
   left: number;
 }
@@ -23,7 +23,7 @@ export class BoundRequest {
   readonly #builtIn: readonly Tag[];
   readonly #reserved: Flow["reserved"];
   readonly #budget: OperationBudget;
-  /** This is the only operation if no tag has a variable. Otherwise `#operations` has them by their tag values. */
+  /** The single operation, if all tags are constant. Otherwise null, and `#operations` caches them by tag values. */
   readonly #constant: Operation | null;
   readonly #operations = new Map<string, Operation>();
 
@@ -51,7 +51,7 @@ export class BoundRequest {
     return this.#constant ?? this.#dynamicOperationOf(variables);
   }
 
-  /** A tag whose variable has no value is empty. That does not keep the request from being sent. */
+  /** A tag whose variable has no value becomes empty, and the request is still sent. */
   #dynamicOperationOf(variables: Variables): Operation {
     const values = this.compiled.tags.map(([, template]) => bounded(template.render(variables) ?? ""));
     const key = values.length === 1 ? values[0]! : JSON.stringify(values);
@@ -74,7 +74,7 @@ export class BoundRequest {
   }
 }
 
-/** A capture may have thousands of characters, which every report would carry. */
+/** Truncates a tag value. A captured value may have thousands of characters, and would bloat every report. */
 function bounded(value: string): string {
   return value.slice(0, LIMITS.tagValueLength).toWellFormed();
 }

@@ -26,14 +26,14 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 type Numbering = (variables: Variables) => number;
 
-/** Numbers, without gaps and across the whole swarm, the visits to a place in the flow and the VUs that get there. */
+/** Gives consecutive numbers, across the swarm, to the visits of a point in the flow and to the VUs that reach it. */
 interface Place {
-  /** The numbering is null if it depends on responses. Each thread then counts its own visits. */
+  /** Null if the visits cannot be numbered in advance. Each thread then counts its own visits. */
   readonly visit: Numbering | null;
   readonly vu: Numbering;
 }
 
-/** The rounds of a longer loop are counted by each thread, so that the numbers of visits stay exact in a double. */
+/** Longer loops get no swarm-wide visit numbers, which could exceed the exact integer range of a double. */
 const MAX_NUMBERED_ROUNDS = 100;
 
 export function compileProgram(context: RequestContext): Program<CompiledRequest> {
@@ -45,7 +45,7 @@ export function compileProgram(context: RequestContext): Program<CompiledRequest
     compiler.addAction((iteration) => iteration.markReady());
   }
   const start = compiler.end;
-  // The numbers of iterations have gaps if VUs repeat the flow for a duration.
+  // With these executors some iteration numbers go unused, so they cannot number the visits.
   const hasGaps = executor.kind === "constant-vus" || executor.kind === "ramping-vus";
   compiler.add(flow, { visit: hasGaps ? null : ({ k }) => k, vu: vuOf });
   return { instructions: compiler.instructions, start };
@@ -117,7 +117,7 @@ class Compiler {
     const slot = this.#scope.newSlot();
     this.addAction((iteration) => {
       const text = template.render(iteration) ?? "";
-      // A bare number could mean seconds as well as milliseconds.
+      // Require a unit, because a bare number could mean seconds or milliseconds.
       const read = /[a-z]$/.test(text) ? readDuration(text) : null;
       if (read?.ok === true) iteration.slots[slot] = read.value;
       else iteration.fail("think", `${step.template} does not give a duration with a unit, such as 2s`);
@@ -127,7 +127,7 @@ class Compiler {
 
   #choose({ per, branches }: ChooseStep, place: Place): void {
     const shared = per === "vu" ? place.vu : place.visit;
-    // Threads that count for themselves start at different positions, so that their small errors do not add up.
+    // Without swarm-wide numbers, each thread starts at a random position, so rounding errors do not add up.
     const seed = shared === null ? randomInt(2 ** 30) : 0;
     const dealer = new Dealer(
       branches.map(({ weight }) => weight),
@@ -233,7 +233,7 @@ class Compiler {
   }
 }
 
-/** Returns true if the plan lets a step end the iteration, so that not every iteration gets past it. */
+/** Returns true if the step can end the iteration early, so that later steps may not be reached. */
 function mayFail(step: Step): boolean {
   return stepsIn([step]).some((each) => {
     if (each.kind !== "request") return each.kind === "fail";
@@ -241,7 +241,7 @@ function mayFail(step: Step): boolean {
   });
 }
 
-/** Compiles the function that gives the most rounds of a loop as it begins. It puts a list into the slot `elements`. */
+/** Compiles a function that returns a loop's maximum rounds. It stores the `over` list in the slot `elements`. */
 function compileRounds(
   { count, over, max }: LoopStep,
   scope: Scope,

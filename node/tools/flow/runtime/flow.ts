@@ -15,7 +15,7 @@ import type { Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
 import { Scope } from "./values/variables.ts";
 
-// Control steps, setup and protobuf are loaded by the first plan that has them, so that a flat flow starts sooner.
+// Control steps, setup and protobuf are loaded lazily, so that a simple flow starts sooner.
 const require = createRequire(import.meta.url);
 const protosModule = (): typeof import("../../../plan/schema/protos.ts") => require("../../../plan/schema/protos.ts");
 
@@ -28,7 +28,7 @@ export interface Flow extends Program<CompiledRequest> {
   readonly named: ReadonlyMap<string, number>;
   /** True if a threshold needs the fraction of iterations that fail. */
   readonly ratesIterations: boolean;
-  /** Overflow must keep these values of each tag. */
+  /** For each tag, the values that keep their own series even when the run exceeds its series limit. */
   readonly reserved: ReadonlyMap<string, ReadonlySet<string>>;
 }
 

@@ -11,10 +11,10 @@ import { verbatim } from "./values/escape.ts";
 import { compileTemplate } from "./values/template.ts";
 import type { Scope, Variables } from "./values/variables.ts";
 
-/** Each load thread keeps this many certificates of a scenario. One that is dropped keeps its connections. */
+/** How many certificates a load thread caches per scenario. Evicting one does not close its connections. */
 const MAX_IDENTITIES = 10_000;
 
-/** `shared` is the network of the scenario, which has no client certificate. */
+/** `shared` holds the scenario's network settings, without any client certificate. */
 export function compileIdentity(
   tls: TlsSettings,
   shared: Network,

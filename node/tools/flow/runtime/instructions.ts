@@ -7,7 +7,7 @@ import type { Variables } from "./values/variables.ts";
 export interface Controlled extends Variables {
   /** Ends the iteration as failed. `step` is the name under which the summary lists the reason. */
   fail(step: string, reason: string): void;
-  /** Notes that the VU has got through `vuSetup`. */
+  /** Records that the VU has completed `vuSetup`. */
   markReady(): void;
   recordGroup(name: string, durationMs: number): void;
 }
@@ -24,13 +24,13 @@ export interface Repeat {
   readonly to: number;
 }
 
-/** The instructions between each two neighbouring bounds run at the same time. The flow continues at the last bound. */
+/** Runs the instruction ranges between consecutive `bounds` in parallel. The flow continues at the last bound. */
 export interface Fork {
   readonly kind: "fork";
   readonly bounds: readonly number[];
 }
 
-/** With `slot`, the length of the pause is the number that the instruction before it has put there. */
+/** If `slot` is set, the previous instruction has stored the length of the pause in that slot. */
 export interface Pause extends ThinkStep {
   readonly slot?: number;
 }

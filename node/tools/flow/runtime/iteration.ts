@@ -13,16 +13,16 @@ import { type Shared, Strand } from "./strand.ts";
 export interface VuState {
   readonly session: Session;
   readonly slots: unknown[];
-  /** This is true once the VU has got through `vuSetup`, or if there is none. */
+  /** True once the VU has completed `vuSetup`, or if the scenario has no `vuSetup`. */
   isReady: boolean;
-  /** The jar is here only in a scenario with `vuSetup`. Otherwise each iteration has its own. */
+  /** The VU's cookie jar, used only if the scenario has `vuSetup`. Otherwise each iteration has its own jar. */
   cookies: Cookies | null;
 }
 
 /**
- * A failed request does not end an iteration unless its step says so, but a template that needs a failed capture does,
- * because the later steps would fail as well. An iteration that ends early first waits for its parallel requests, and
- * then counts as completed, and also as failed if it has a failure.
+ * One iteration of a flow. A failed request ends it only if the step says so. A template that needs a failed capture
+ * always ends it, because later steps would fail too. When it ends early, it waits for its parallel requests and counts
+ * as completed, and also as failed if `failure` is set.
  */
 export class FlowIteration implements Iteration, Shared {
   bagIndex = -1;
@@ -89,7 +89,7 @@ export class FlowIteration implements Iteration, Shared {
     return row;
   }
 
-  /** A failed capture leaves a value of setup or vuSetup as it is, because the VU would lack it from then on. */
+  /** Stores a captured value. A failed capture never erases a value from setup or `vuSetup`, which the VU still needs. */
   store(slot: number, value: unknown): void {
     const { lastingCount, options } = this.#flow;
     if (value !== null || slot >= lastingCount || !this.#state.isReady || options.phase === "setup")
@@ -141,7 +141,7 @@ export class FlowIteration implements Iteration, Shared {
     const { slots } = this;
     const { initialSlots, lastingCount } = this.#flow;
     const { isReady } = this.#state;
-    // A VU that did not get through vuSetup starts afresh with its next iteration.
+    // A VU that did not complete `vuSetup` starts from scratch in its next iteration.
     if (!isReady) this.#state.cookies = null;
     for (let slot = isReady ? lastingCount : 0; slot < slots.length; slot++) slots[slot] = initialSlots[slot];
     this.#isEnded = true;

@@ -20,10 +20,10 @@ import { compileQuery } from "./values/query.ts";
 import { compileTemplate, type Template } from "./values/template.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts";
 
-// Checks and payloads are loaded by the first step that has them, so that a plain request starts sooner.
+// The code for checks and payloads is loaded lazily, so that a plain request starts sooner.
 const require = createRequire(import.meta.url);
 
-/** This evaluates a step that has neither checks nor captures. */
+/** The evaluation for a step that has neither checks nor captures. */
 export const NO_EVALUATION: Evaluation = {
   checks: [],
   captures: [],
@@ -41,7 +41,7 @@ export interface RequestContext extends CompileContext {
   readonly origins: ReadonlySet<string>;
   readonly files: RunInputs["files"];
   readonly network: Network | undefined;
-  /** Returns the network with the iteration's client certificate. It is absent unless that depends on a variable. */
+  /** Returns network settings with the iteration's client certificate. Set only if the certificate is a template. */
   readonly identityOf?: ((variables: Variables) => Network) | undefined;
 }
 
@@ -53,7 +53,7 @@ interface Destination {
 /** Returns a value, or null if a template needs a variable that has no value. */
 type Rendering<T> = (variables: Variables) => T | null;
 
-/** Compiles a template that the request cannot be sent without. */
+/** Compiles a template that is required: the request is not sent if the template has no value. */
 type Compile = (text: string, escapes: EscapeContext) => Template;
 
 export class CompiledRequest {
@@ -72,7 +72,7 @@ export class CompiledRequest {
   readonly #destination: Rendering<Destination>;
   readonly #headers: Rendering<readonly string[] | Unsendable>;
   readonly #body: Rendering<Body | Unsendable> | null;
-  /** These give the step's own cookies in the format of `set-cookie`. */
+  /** Renders the step's `cookies` as `set-cookie` values. */
   readonly #cookies: Rendering<readonly string[]> | null;
   readonly #settings: Rendering<ProtocolSettings>;
   readonly #network: Network | undefined;
@@ -156,7 +156,7 @@ export class CompiledRequest {
     return this.#finish === null ? request : (this.#finish(request, variables) ?? this.#missing(variables));
   }
 
-  /** An expression with a random part may have a value when it is evaluated again. */
+  /** Names the template without a value. None may be found, as a random expression can succeed on a second try. */
   #missing(variables: Variables): Unsendable {
     const source = this.#needs.map((template) => template.missing(variables)).find((each) => each !== null);
     return {
@@ -226,7 +226,7 @@ function compileCookies(cookies: NonNullable<RequestStep["cookies"]>, compile: C
 /** Matches a path that can be sent unchanged, because it has no fragment, space or backslash for URL to interpret. */
 const PLAIN_PATH = /^\/[!-"$-[\]-~]*$/;
 
-/** An invalid URL gets the origin that `URL` gives to all that are not web URLs, which is never a target. */
+/** The destination of an invalid URL. "null" is the origin that `URL` gives non-web URLs, and is never a target. */
 const NOWHERE: Destination = { origin: "null", path: "" };
 
 function compileUrl(
@@ -254,7 +254,7 @@ function compileUrl(
   return url.constant !== null && parameters?.constant !== null ? always(render(NO_VARIABLES)!) : render;
 }
 
-/** The URL may come from a variable, so only its rendered text shows whether it has a query or a fragment. */
+/** Appends a query to a rendered URL. This cannot be done earlier, as a variable may add a `?` or a `#`. */
 function withQuery(url: string, query: string): string {
   const [start] = url.split("#", 1) as [string];
   if (query === "") return start;

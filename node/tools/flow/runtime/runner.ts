@@ -1,4 +1,4 @@
-// Runs the iterations of a scenario that is a flow. It holds what each VU keeps between them.
+// Runs the iterations of a scenario that is a flow, and holds each VU's state between iterations.
 
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
@@ -8,7 +8,7 @@ import { BoundFlow } from "./bound-flow.ts";
 import type { Flow } from "./flow.ts";
 import { FlowIteration, type VuState } from "./iteration.ts";
 
-/** VUs with a lower number are kept in an array, because a lookup in a Map is measurable for each iteration. */
+/** VUs numbered below this are stored in an array, because a Map lookup per iteration has a measurable cost. */
 const INDEXED_VUS = 16_384;
 
 const NO_SLOTS: unknown[] = [];

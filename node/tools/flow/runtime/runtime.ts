@@ -8,7 +8,7 @@ import { FlowRunner } from "./runner.ts";
 export const runtime: Runtime = {
   runnersOf(plan, skipsThinking) {
     let flows: Flow[] | undefined;
-    // All scenarios of a run have the same resources.
+    // Compile only once, which is safe because all scenarios of a run have the same resources.
     return (context) =>
       new FlowRunner((flows ??= compileFlows(plan, context.resources))[context.scenario]!, context, skipsThinking);
   },

@@ -1,11 +1,11 @@
-// Converts the variables of setup to and from the text that travels through the swarm. A target may echo a secret, and
-// secrets must not travel, so each one is replaced by a reference that every agent resolves from its own secrets.
+// Serializes setup's variables for the other agents. A target may echo a secret, and secrets must not be sent to other
+// agents, so each secret is replaced by its name, which every agent resolves locally.
 
 import type { RunInputs } from "../../../engine/base/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { parseJson } from "./values/values.ts";
 
-/** Unicode reserves these two characters for internal use, so no response should contain them. */
+/** A secret's name between two Unicode noncharacters, which no response should contain. */
 const REFERENCE = /\ufdd0([\w.-]+)\ufdd1/g;
 
 function secretsOf({ secrets: names = [] }: Plan, { secrets }: RunInputs): Map<string, string> {

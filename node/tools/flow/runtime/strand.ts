@@ -1,4 +1,4 @@
-// A strand runs a range of instructions one after the other. An iteration has one, and one more for each parallel step.
+// A strand runs a range of instructions in order. An iteration has one strand, plus one for each parallel step.
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Cookies } from "../../../engine/base/driver.ts";
@@ -11,7 +11,7 @@ import type { Receiver } from "./checks/checks.ts";
 import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";
 import { awaitTurn, leaveTurn, SLICE_MS } from "./turns.ts";
 
-/** A strand reports to this when it has run its last instruction, or has stopped because the iteration is ending. */
+/** Is notified when a strand has run its last instruction, or has stopped because the iteration is ending. */
 interface Parent {
   onJoined(nowMs: number): void;
 }
@@ -25,7 +25,7 @@ export interface Shared extends Controlled, Parent {
   /** Once this is true, no strand begins another instruction. */
   readonly isStopping: boolean;
   store(slot: number, value: unknown): void;
-  /** A request has failed in a way that its step counts. */
+  /** Called when a request has failed in a way that should fail the iteration, such as one listed in `failOn`. */
   onFailure(step: string, reason: string): void;
   /** A request was not sent because a variable has no value. */
   onMissingVariable(): void;
@@ -40,7 +40,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   /** This is the request whose end the strand waits for. */
   #awaited: BoundRequest | null = null;
   #isEvaluated = false;
-  /** This is true while `proceed` starts a request or a fork, and will itself go on if that ends at once. */
+  /** True while `proceed` starts a request or fork. If that ends synchronously, `proceed`'s own loop continues. */
   #isStarting = false;
   #timer: NodeJS.Timeout | null = null;
   #children: Strand[] | null = null;
@@ -54,7 +54,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     this.#end = end;
   }
 
-  /** Runs instructions until one has to be waited for. This is a loop, because thousands may end synchronously. */
+  /** Runs instructions until one must wait. It loops instead of recursing, as thousands may end synchronously. */
   proceed(startMs: number): void {
     const shared = this.variables;
     const { instructions } = shared;
@@ -65,7 +65,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
       if (instruction.kind === "control") this.#next = instruction.run(shared);
       else if (instruction.kind === "repeat") {
         this.#next = instruction.to;
-        // A round that has waited for something has already given the thread up.
+        // Skip the time check after the first round, because that round may have waited and so yielded already.
         if (rounds++ === 0) continue;
         nowMs = monotonicMs();
         if (nowMs - startMs > SLICE_MS) return awaitTurn(this);
@@ -82,7 +82,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     this.#parent.onJoined(nowMs);
   }
 
-  /** Continues a loop that has given up the thread, once the lease allows it. */
+  /** Resumes a loop that yielded the thread. If the agent has no lease, it waits for one first. */
   resume(): void {
     if (this.#isCancelled) return;
     const { gate } = this.variables.session.context;
@@ -106,7 +106,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     for (const child of this.#children ?? []) child.cancel();
   }
 
-  /** The value itself has already come through `onValue`, with its type. */
+  /** Does nothing, because `onValue` has already received the typed value. */
   onCapture(): void {}
 
   onValue(slot: number, value: unknown): void {
@@ -121,7 +121,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   onDone(endMs: number): void {
     const { compiled } = this.#awaited!;
     this.#awaited = null;
-    // The session evaluates nothing if it refuses a URL that is not on a target.
+    // A request that was never evaluated was refused by the session, because its URL is not on a target.
     if (compiled.failsIfUnsent && !this.#isEvaluated)
       this.variables.onFailure(compiled.step.name, "not sent: the URL is not on a target of the plan");
     this.#continue(endMs);
@@ -146,7 +146,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     const { compiled } = step;
     const operation = step.operationOf(shared);
     const request = compiled.constant ?? compiled.prepare(shared, compiled.usesCookies ? shared.cookies : undefined);
-    // A unique table may have run out while the templates were rendered.
+    // A table with `unique` rows may have run out while the templates were rendered.
     if (shared.isStopping) return;
     if ("reason" in request) {
       shared.session.refuse(operation, request, nowMs);

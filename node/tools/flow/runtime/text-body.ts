@@ -11,7 +11,7 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 const require = createRequire(import.meta.url);
 
-/** This stands for `%` in the bytes beyond ASCII that come from the variables of a raw form. */
+/** Marks the `%` of each non-ASCII byte from a variable in a raw form body, so that it can be re-encoded later. */
 const MARK = "%\0";
 
 export function compileTextBody(
@@ -20,7 +20,7 @@ export function compileTextBody(
   scope: Scope,
 ): (variables: Variables) => string | Uint8Array | Unsendable | null {
   const { hasFields, charset } = textBody!;
-  // What the plan has percent-encoded itself in a raw form is sent as it is.
+  // Mark only the variables' bytes. Percent-escapes that the plan wrote itself are sent unchanged.
   const marked = (value: string): string => escapeComponent(value).replace(/%(?=[89A-F])/g, MARK);
   const { render } = hasFields
     ? compileQuery(body!, compile, scope)
@@ -30,7 +30,7 @@ export function compileTextBody(
   const unsendable: Unsendable = { kind: "other", reason: `not sent: the body has a character that ${charset} lacks` };
   const encode = (text: string): Buffer | null => {
     const bytes = iconv.encode(text, charset);
-    // The library writes a question mark for a character that the set lacks.
+    // Decode again to detect characters that the charset lacks. iconv silently writes "?" for them.
     return iconv.decode(bytes, charset, { stripBOM: /^utf-?(?:16|32)$/i.test(charset) }) === text ? bytes : null;
   };
   // oxlint-disable-next-line no-control-regex

@@ -1,17 +1,17 @@
-// Shares the thread among loops that do not wait for anything, so that timers and sockets still get their turn.
+// Schedules flow loops that never wait for anything, so that they do not block timers and sockets.
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Waiter } from "../../../engine/base/gate.ts";
 
-/** A loop that has run this long without waiting gives up the thread. A longer time would delay arrivals. */
+/** A loop yields the thread after running this long without waiting. A longer time would delay arrivals. */
 export const SLICE_MS = 0.1;
-/** All such loops of a thread together get this much of each turn of the event loop, however many there are. */
+/** The total time that all yielded loops of a thread may use in one turn of the event loop. */
 const TURN_MS = 1;
 
 const waiting = new Set<Waiter>();
 let isScheduled = false;
 
-/** Resumes the waiter in a later turn of the event loop, after all that came before it. */
+/** Queues the waiter, to be resumed in a later turn of the event loop. The queue is first in, first out. */
 export function awaitTurn(waiter: Waiter): void {
   waiting.add(waiter);
   if (!isScheduled) setImmediate(takeTurn);

@@ -1,4 +1,4 @@
-// Gives the summary of a finished run to the script's handleSummary, and writes what that and --summary-export ask for.
+// Passes a finished run's summary to the script's handleSummary, and writes its outputs and --summary-export.
 
 import { SecretsDirectory } from "../../../agent/runs/secrets.ts";
 import { destinationOf, writeAtomically } from "../../../cli/output/atomic-file.ts";
@@ -21,16 +21,16 @@ import type { SummaryInput, SummaryOutput } from "./summary-job.ts";
 const HANDLE_SUMMARY_TIMEOUT_MS = 120_000;
 
 export interface AfterRunFlags extends ScriptFlags {
-  /** handleSummary may send to these hosts, or else to loopback. */
+  /** The hosts that handleSummary may send requests to. If the list is empty, only loopback is allowed. */
   readonly "allow-target"?: readonly string[];
   readonly "secrets-dir"?: string | null;
-  /** Turns the data into another format, which handleSummary and the export then get. */
+  /** Converts the summary data to another format before it goes to handleSummary and --summary-export. */
   readonly reshapeSummary?: ((data: K6Summary) => object) | undefined;
 }
 
 /**
- * Resolves to true if the script has replaced the text summary. As in k6, an exception in handleSummary or a file of
- * it that cannot be written is reported, and does not change the exit code.
+ * Resolves to true if the script has replaced the text summary. As in k6, an exception in handleSummary or a failure to
+ * write one of its files is reported, but does not change the exit code.
  * @throws LoadswarmError OUTPUT_FAILED if --summary-export cannot be written
  */
 export async function afterScriptRun(

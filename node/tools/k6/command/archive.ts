@@ -51,7 +51,7 @@ function contentOf(source: string, settings: Settings, io: Io): Promise<{ conten
     ({ sources, env, files: modules, opened }, { file, loadOptions: { archive: earlier, text } }) => {
       const options = namingScript(source, () => {
         const all = allOptions(sources, warnOf);
-        // Options that contradict each other are refused now, and not only when the archive runs.
+        // Refuse conflicting options now, instead of when the archive is run.
         refuseConflicts(all);
         return asK6Writes(withDefaults(all));
       });
@@ -65,7 +65,7 @@ function contentOf(source: string, settings: Settings, io: Io): Promise<{ conten
   );
 }
 
-/** An import of an installed package can be resolved only with its package.json. */
+/** Returns the package.json files above a file in node_modules. Imports of that package need them to resolve. */
 function manifestsOf(path: string): string[] {
   const folder = dirname(path);
   if (!folder.includes(`${sep}node_modules${sep}`)) return [];

@@ -1,4 +1,4 @@
-// Translates the `collectors` of k6's configuration file into the variables that have the same meaning.
+// Translates the `collectors` section of k6's configuration file into the equivalent K6_ environment variables.
 
 import { isMap } from "../../../plan/syntax/is-map.ts";
 
@@ -10,14 +10,14 @@ const PREFIXES = new Map([
   ["experimental-opentelemetry", "K6_OTEL_"],
 ]);
 
-/** The variable of any other key has the same words in capitals. */
+/** Keys with an irregular variable name. Any other key is just converted to UPPER_SNAKE_CASE. */
 const IRREGULAR = new Map([
   ["url", "SERVER_URL"],
   ["fileName", "FILENAME"],
   ["file_name", "FILENAME"],
 ]);
 
-/** As in k6, only the sections of the `outputs` in use are read. They are the values of --out. */
+/** `outputs` are the values of --out. As in k6, only the sections of those outputs are read. */
 export function variablesOfCollectors(
   collectors: Readonly<Record<string, unknown>>,
   outputs: readonly string[],
@@ -35,7 +35,7 @@ export function variablesOfCollectors(
               .join(),
           ],
         ];
-      // Each header of a map has a variable of its own.
+      // A map, such as `headers`, becomes one variable per entry.
       if (isMap(value)) return Object.entries(value).map(([each, text]) => [`${variable}_${each}`, String(text)]);
       return value === null ? [] : [[variable, String(value)]];
     }),

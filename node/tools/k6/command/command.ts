@@ -51,7 +51,7 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   }
 }
 
-/** As in k6, flags may stand before the subcommand. */
+/** Returns the index of the subcommand. As in k6, flags may come before it. */
 function subcommandAt(words: readonly string[]): number {
   const takesValue = (word = ""): boolean =>
     [...GLOBAL_FLAGS, ...RUN_FLAGS, ...SWARM_FLAGS].some(
@@ -95,7 +95,7 @@ function subcommandOf(name: string): Subcommand {
   throw new CommandLineError(`unknown command k6 ${name}`, hint);
 }
 
-/** Tools read the start of this line to learn what k6 can do. */
+/** The line begins like k6's, because other tools parse it to detect k6's version. */
 function versionText(isJson: boolean): string {
   const [version, loadswarm] = [`v${K6_VERSION}`, ownVersion()];
   if (isJson) return `${JSON.stringify({ version, loadswarm })}\n`;

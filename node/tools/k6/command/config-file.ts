@@ -15,7 +15,7 @@ const MAX_CONFIG_BYTES = 16 * 1024 * 1024;
 
 export interface ConfigFile {
   readonly file: string;
-  /** The keys that a script's options have too. */
+  /** The file's test options, which have the same keys as a script's `options`. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly out: readonly string[];
   /** Maps the name of an output to its settings. */
@@ -23,7 +23,7 @@ export interface ConfigFile {
   readonly webDashboard: boolean;
 }
 
-/** Without a name it reads k6's default file, if there is one. @throws LoadswarmError CONFIG_INVALID */
+/** If `named` is null, reads k6's default file if it exists. @throws LoadswarmError CONFIG_INVALID */
 export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stderr">): ConfigFile {
   const file = named ?? defaultConfigFile(io.env);
   const invalid = (why: string, cause?: unknown): LoadswarmError =>

@@ -21,7 +21,7 @@ export function isDashboard(output: string): boolean {
   return OUTPUT.test(output);
 }
 
-/** `outputs` are the values of --out, where a query such as `web-dashboard=port=0` can stand for the variables. */
+/** `outputs` are the values of --out. A query such as `web-dashboard=port=0` overrides the K6_ variables. */
 export function dashboardOf(
   settings: Settings,
   outputs: readonly string[],

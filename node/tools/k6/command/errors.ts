@@ -15,7 +15,7 @@ export class CommandLineError extends LoadswarmError {
   }
 }
 
-/** A bad option or configuration file keeps the code 104, which it has in k6 too. */
+/** Gives usage and file errors k6's code 255. A bad option or configuration file keeps 104, as in k6. */
 export function withK6ExitCode(error: unknown): unknown {
   const isGeneric = error instanceof LoadswarmError && ["USAGE", "PLAN_UNREADABLE"].includes(error.code);
   return isGeneric ? new CommandLineError(error.message, error.hint, error.cause) : error;

@@ -27,7 +27,7 @@ export const GLOBAL_FLAGS: readonly PeerFlag[] = [
   { name: "help", short: "h", help: "print this help" },
 ];
 
-/** Returns the flags of those options that are for the given commands. */
+/** Returns the flags of the options whose `commands` field equals the argument. */
 function optionFlags(commands?: Option["commands"]): PeerFlag[] {
   return Object.values(OPTIONS).flatMap((option) => {
     const { flag: name, short, bare, help, refused, noEffect } = option;

@@ -11,14 +11,14 @@ export const hooks: CommandHooks = {
 
   agentOptions(values, io) {
     const pushes = remoteWriteOf(values.out, io);
-    // Only k6's series have the gauges that K6_PROMETHEUS_RW_TREND_STATS asks for.
+    // The gauges of K6_PROMETHEUS_RW_TREND_STATS exist only under k6's metric names, so push those too.
     const needsBoth = "remote-write-trend-stats" in pushes && values["remote-write-names"] === "loadswarm";
     return needsBoth ? { ...pushes, "remote-write-names": "both" } : pushes;
   },
 
   afterRun: (loaded, values) => async (summary, io, setupData) => {
     const { afterScriptRun } = await import("./after-run.ts");
-    // A command that publishes has no --allow-target, but handleSummary sends from its machine.
+    // `publish` has no --allow-target flag, but handleSummary runs on this machine and needs an allow-list.
     const listed = io.env["LOADSWARM_ALLOW_TARGET"]?.split(/[\s,]+/).filter(Boolean) ?? [];
     const allowed = values["allow-target"] ?? (await allowedTargets({ targets: [] }, listed, io));
     const data = loaded.plan.script!.setupTimeoutMs === undefined ? null : await setupData();

@@ -10,7 +10,7 @@ import { asK6Writes, derivedOptions } from "../plan/options.ts";
 import { withScript } from "./open-script.ts";
 import type { Settings } from "./settings.ts";
 
-/** As in k6, variables and the configuration file count only with --execution-requirements. */
+/** As in k6, K6_ variables and the configuration file apply only with --execution-requirements. */
 export function inspect(source: string, settings: Settings, io: Io): Promise<string> {
   const warn: Warn = (message) => printWarning({ file: source, message }, io);
   return withScript(source, settings, io, ({ sources }) => {

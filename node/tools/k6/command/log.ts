@@ -1,4 +1,4 @@
-// Writes what a script logs as k6 does, to where --log-output and --console-output say.
+// Writes a script's log in k6's format, to the destinations set by --log-output and --console-output.
 
 import { closeSync, openSync, writeFileSync } from "node:fs";
 import { checkFiles } from "../../../cli/output/output-files.ts";
@@ -30,12 +30,12 @@ const FORMATS = {
 type Sink = (text: string, level: string) => void;
 
 export class K6Log implements Disposable {
-  /** It is undefined if the lines go to a terminal in our usual form, between the progress bars. */
+  /** Undefined if the log goes to a terminal in loadswarm's usual format, between the progress bars. */
   readonly onLog: Io["onScriptLog"];
   readonly #io: Io;
   readonly #descriptors: number[] = [];
 
-  /** No log is appended to one of `inputs`. With `namesAgents`, each line says who wrote it. @throws LoadswarmError USAGE */
+  /** Refuses to log to any of `inputs`. With `namesAgents`, lines name their agent. @throws LoadswarmError USAGE */
   constructor(settings: Settings, inputs: readonly string[], io: Io, namesAgents = false) {
     this.#io = io;
     const format = formatOf(settings, io);
@@ -105,7 +105,7 @@ export class K6Log implements Disposable {
   }
 }
 
-/** The decimals keep the lines in the order in which they have reached this command. */
+/** With `isPrecise`, gives nine decimals, so that lines can be sorted in the order in which they arrived. */
 function timeNow(isPrecise: boolean): string {
   if (!isPrecise) return new Date().toISOString().replace(/\.\d+/, "");
   const nowMs = performance.timeOrigin + performance.now();
@@ -113,7 +113,7 @@ function timeNow(isPrecise: boolean): string {
   return new Date(nowMs).toISOString().replace("Z", `${decimals}Z`);
 }
 
-/** As in k6, any other name gives text. */
+/** Reads --log-format. As in k6, an unknown format falls back to text. */
 function formatOf(settings: Settings, io: Io): keyof typeof FORMATS | null {
   const name = settings.text("log-format");
   if (name === null || Object.hasOwn(FORMATS, name)) return name as keyof typeof FORMATS | null;
@@ -121,7 +121,7 @@ function formatOf(settings: Settings, io: Io): keyof typeof FORMATS | null {
   return null;
 }
 
-/** A line does not say who wrote it, so those that the runtime writes are known by their form. */
+/** Guesses k6's `source` field from the text, because a log line does not record where it came from. */
 function sourceOf(level: string, text: string): string {
   if (level === "error" && text.includes("\n    at ")) return "stacktrace";
   if (level === "info" && /^(Request:\n[A-Z]+ \S+ HTTP|Response:\nHTTP)\//.test(text)) return "http-debug";

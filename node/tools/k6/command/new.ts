@@ -7,7 +7,7 @@ import { fileReason } from "../../../common/file-errors.ts";
 import { printable } from "../../../common/printable.ts";
 import { CommandLineError } from "./errors.ts";
 
-/** The scripts aim at this machine, because load goes nowhere else until the user allows it. */
+/** The templates target localhost, because other hosts get no load until the user allows them. */
 const HEAD = `import { check, sleep } from "k6";
 import http from "k6/http";
 

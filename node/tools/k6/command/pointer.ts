@@ -1,4 +1,4 @@
-// Points the user of `loadswarm run SCRIPT` to `loadswarm k6` when a flag, a variable or a configuration file is k6's.
+// Suggests `loadswarm k6` when `loadswarm run SCRIPT` is given one of k6's flags, variables or configuration files.
 
 import { readFileSync } from "node:fs";
 import { warn } from "../../../cli/warnings.ts";
@@ -17,10 +17,10 @@ const HINT = "To use k6's flags and configuration files with k6's meaning, write
 const OF_THE_DISPLAY =
   /^K6_(WEB_DASHBOARD\w*|LOG_(OUTPUT|FORMAT)|NO_(SUMMARY|COLOR)|SUMMARY_MODE|TYPE|COMPATIBILITY_MODE|TRACES_OUTPUT)$/;
 
-/** The --config of `run` has these keys too, with the same meaning. */
+/** Keys that mean the same in k6's configuration file and in the --config file of `loadswarm run`. */
 const SHARED_KEYS = ["vus", "duration"];
 
-/** `argv` are the arguments of `run` or `publish`, which `command` carries out. */
+/** Runs `command`, which is `run` or `publish` with `argv`, and suggests `loadswarm k6` for k6's settings. */
 export async function pointingToK6(argv: readonly string[], io: Io, command: () => Promise<number>): Promise<number> {
   const named = argv.map((word, i) => (argv[i - 1] === "--config" ? word : /^--config=(.*)/.exec(word)?.[1]));
   const config = named.findLast((file) => file !== undefined) ?? "";
@@ -59,10 +59,10 @@ function isK6Flag({ flag, isUnknown }: FlagError, argv: readonly string[]): bool
   return [...RUN_FLAGS, ...GLOBAL_FLAGS].some(({ name, short }) => flag === `--${name}` || flag === `-${short}`);
 }
 
-/** Returns the keys that would change the run. The command itself reports a file that it needs and cannot read. */
+/** Returns the k6 options that a file sets. Read errors are ignored, because the command itself reports them. */
 function k6KeysIn(file: string): string[] {
   try {
-    // `k6 login` writes every key, with null or an empty value.
+    // Null and empty values count as unset, because `k6 login` writes every key that way.
     const isSet = (value: unknown): boolean =>
       typeof value === "object" ? Object.values(value ?? {}).some(isSet) : value !== false && value !== "";
     const hasEffect = (key: string): boolean =>

@@ -62,7 +62,7 @@ export async function run(source: string, settings: Settings, destination: Desti
       progress: settings.flag("quiet").at(-1) === "true" ? noProgress(io) : undefined,
       exitCodeOf,
       onLog: log.onLog,
-      // As in k6, handleSummary() is a part of the summary.
+      // As in k6, disabling the summary also skips handleSummary().
       ...(hasSummary ? {} : { afterRun: undefined }),
     }),
   };
@@ -74,14 +74,14 @@ function noProgress(io: Io): Progress {
   return { update() {}, untilNextMs: () => 0, note: (text) => io.stderr.write(`${printable(text)}\n`), stop() {} };
 }
 
-/** k6 has the same code for a threshold that aborts a test as for one that fails at its end. */
+/** k6 uses the same exit code whether a threshold aborts the test or fails at the end. */
 function exitCodeOf({ state, abort }: Summary, usual: number): number {
   return usual === EXIT.abortedByThreshold && state === "aborted" && abort === undefined
     ? EXIT.thresholdsFailed
     : usual;
 }
 
-/** Returns the variables for the outputs and the summary. The script gets those of the user. */
+/** Returns the environment for the outputs and the summary. The script still sees the user's own environment. */
 function environmentOf(settings: Settings, features: readonly string[] | null, env: Io["env"]): Io["env"] {
   const hasNativeHistograms = [features ?? settings.config.options["features"]].flat().includes("native-histograms");
   return {

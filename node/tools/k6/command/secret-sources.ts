@@ -1,4 +1,4 @@
-// Turns k6's secret sources into a folder with a file for each secret, which is how agents take them.
+// Turns k6's secret sources into a folder with one file per secret, the form in which agents read secrets.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { readBounded } from "../../../loader/files/bounded-file.ts";
 import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
 import { CommandLineError } from "./errors.ts";
 
-/** Every load thread gets a copy of all secrets. */
+/** The size is limited because every load thread gets a copy of all secrets. */
 const MAX_SOURCE_BYTES = 1024 * 1024;
 
 interface SecretSource {
@@ -17,7 +17,7 @@ interface SecretSource {
   readonly secrets: readonly (readonly [key: string, value: string])[];
 }
 
-/** The folder is readable by its owner alone, and ends with the process. @throws CommandLineError */
+/** Only the owner can read the folder, and it is deleted when the process exits. @throws CommandLineError */
 export function secretsFolder(written: readonly string[]): string {
   const sources = written.map(sourceOf);
   const twice = sources.find(({ name }, i) => sources.findIndex((other) => other.name === name) !== i);
@@ -43,7 +43,7 @@ export function secretsFolder(written: readonly string[]): string {
   return folder;
 }
 
-/** No message quotes what was written, because it may be a secret. */
+/** Parses one --secret-source. Errors never quote the input, because it may contain a secret. */
 function sourceOf(written: string): SecretSource {
   const [type = "", rest = ""] = written.split(/=(.*)/s);
   const items = rest.split(",");

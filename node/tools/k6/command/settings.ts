@@ -1,4 +1,4 @@
-// Reads those of k6's settings that are not options of a script, from a flag or else from its K6_ variable.
+// Reads k6's settings other than script options. Each comes from its flag, or else from its K6_ variable.
 
 import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
 import { warn } from "../../../cli/warnings.ts";
@@ -58,7 +58,7 @@ export class Settings {
     return (this.flag(name).at(-1) ?? this.#io.env[variableOf(name)]) || null;
   }
 
-  /** A variable separates its items with commas. */
+  /** Returns the values of a repeated flag, or else the comma-separated items of its K6_ variable. */
   list(name: string): readonly string[] {
     return this.#given.get(name) ?? this.text(name)?.split(",") ?? [];
   }
@@ -75,12 +75,12 @@ export class Settings {
     return text === null || choices.includes(text as T) ? (text as T) : this.#refuse(name, choices.join(" or "));
   }
 
-  /** Returns the flag if it was given, and otherwise the variable. */
+  /** Returns a setting's name for messages: `--name` if the flag was given, and otherwise its K6_ variable. */
   sourceOf(name: string): string {
     return this.#given.has(name) ? `--${name}` : variableOf(name);
   }
 
-  /** Returns what the loader needs to know. k6 gives a script the system's variables by default only in `run`. */
+  /** Returns the settings for the script loader. As in k6, only `run` passes on system variables by default. */
   forLoader(isRun: boolean, isLocal = false): { readonly env: readonly string[]; readonly k6: K6Command } {
     const flags = Object.fromEntries(this.#given);
     try {

@@ -35,7 +35,7 @@ export interface K6Summary {
   setup_data?: unknown;
 }
 
-/** What k6's data holds besides the results. */
+/** The parts of k6's summary data that do not come from the results. */
 export interface SummaryContext {
   /** The script's options, under k6's names. */
   readonly options?: Readonly<Record<string, unknown>>;
@@ -75,7 +75,7 @@ export function summaryData(summary: Summary, context: SummaryContext = {}): K6S
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** Returns the built-in metrics of k6 that the summary keeps outside its `metrics`. */
+/** Returns k6's built-in metrics that our summary stores in other fields than `metrics`. */
 function totalsOf({ requests, iterations, checks, durationSeconds, script }: Summary): Record<string, Metric> {
   const counter = (count: number): Metric => ({
     type: "counter",
@@ -93,7 +93,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
     checks: rate(sum(results.map(({ passes }) => passes)), sum(results.map(({ fails }) => fails))),
     data_received: counter(requests.bytesReceived),
     data_sent: counter(requests.bytesSent),
-    // The summary of a script lists this metric itself if it has samples.
+    // For a script, `summary.metrics` supplies this metric if it has samples.
     dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
     http_req_failed: rate(requests.failed, requests.total - requests.failed),
     http_reqs: counter(requests.total),
@@ -101,7 +101,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
   };
 }
 
-/** k6 lists a metric only if it has a sample or a threshold. A counter at 0 has samples if a script added 0 or false. */
+/** k6 lists only metrics with a sample or a threshold. A custom counter at 0 has samples if the script added 0. */
 function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
@@ -113,7 +113,7 @@ function hasSamples(name: string, metric: Metric): boolean {
   );
 }
 
-/** The summary writes a selector without blanks and quotes, while a script looks it up as it wrote it. */
+/** Maps our form of each threshold selector (no blanks or quotes) to the spelling that the script looks up. */
 function spellingsOf(thresholds: unknown): Map<string, string> {
   const plain = (selector: string) => selector.replace(/["']?\s*([{},:])\s*["']?/g, "$1");
   return new Map(Object.keys(thresholds ?? {}).map((selector) => [plain(selector), selector]));
@@ -170,8 +170,8 @@ function rootGroup(summary: Summary): K6Group {
 }
 
 /**
- * Returns the text of `--summary-export`. In that older format of k6, a threshold is true if it failed, the share of a
- * rate is called `value`, and groups and checks are keyed by name.
+ * Returns the text of `--summary-export`. In this older k6 format, a threshold is true if it failed, a rate's fraction
+ * is called `value`, and groups and checks are keyed by name.
  */
 export function summaryExport({ root_group, metrics, setup_data }: K6Summary): string {
   const byName = <T extends { name: string }>(items: T[], convert: (item: T) => unknown) =>

@@ -22,7 +22,7 @@ export interface SummaryInput {
 /** Maps each path, `stdout` and `stderr` to its content. */
 export type SummaryOutput = Readonly<Record<string, string | Uint8Array>>;
 
-/** k6 lists none of these, or not yet. A script that asks for one by name still finds it. */
+/** Makes metrics that k6 would not list non-enumerable. A script can still read them by name. */
 function hideUnlisted({ metrics = {} }: Partial<K6Summary>): void {
   for (const name of ["http_req_latency", "pacing_error", ...("vus" in metrics ? [] : ["vus_max"])])
     if (name in metrics && metrics[name]!.thresholds === undefined)

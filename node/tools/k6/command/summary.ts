@@ -1,4 +1,4 @@
-// Gives the summary the forms that only k6's flags ask for: chosen statistics of trends, and the machine-readable format.
+// Formats the summary for k6's flags: selected trend statistics, and the machine-readable format.
 
 import type { Trend } from "../../../core/summary-type.ts";
 import { duration } from "../../../summary/format.ts";
@@ -12,10 +12,10 @@ const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
   us: ["µs", 0.001],
 };
 
-/** The machine-readable format has checks in a part of their own, and lacks the metrics that k6 does not have. */
+/** Metrics left out of the machine-readable list: `checks` has its own section, and k6 lacks the others. */
 const UNLISTED = ["checks", "http_req_latency", "pacing_error"];
 
-/** Returns what the text summary shows of a trend, or undefined if the script's options leave that to us. */
+/** Returns a formatter for trends in the text summary, or undefined if the script's options do not customize it. */
 export function trendCellsOf(
   { summaryTrendStats, summaryTimeUnit }: Readonly<Record<string, unknown>>,
   timeMetrics: readonly string[],

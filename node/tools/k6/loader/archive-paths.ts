@@ -1,4 +1,4 @@
-// Says what k6's archives look like, without reading one.
+// Recognises k6's archives and maps paths into them, without loading the code that reads an archive.
 
 import { posix } from "node:path";
 

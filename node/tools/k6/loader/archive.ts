@@ -1,5 +1,5 @@
-// Reads and writes k6's archives. One is a tar file of `metadata.json`, the script as `data`, and the script's modules
-// and files below `file/` and `https/`.
+// Reads and writes k6's archives. An archive is a tar file with `metadata.json`, the script as `data`, and the script's
+// modules and files below `file/` and `https/`.
 
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ import type { CompiledScript, compileScript } from "./compile/compile.ts";
 import type { Entries } from "./options/values.ts";
 import { moduleExporting } from "./remote-script.ts";
 
-/** Each entry becomes a file on disk, so more would let a small archive keep the command busy for long. */
+/** Each entry is written to disk, so without a limit a small archive could keep the command busy for a long time. */
 const MAX_ENTRIES = 20_000;
 const BLOCK_BYTES = 512;
 
@@ -29,7 +29,7 @@ export interface ArchiveContent {
 }
 
 export interface UnpackedArchive extends ArchiveContent {
-  /** The folder that stands for `/`. */
+  /** The temporary folder that holds the unpacked files. It corresponds to `/` in the archive. */
   readonly root: string;
   compile(compiler: typeof compileScript): Promise<CompiledScript>;
   remove(): void;
@@ -107,13 +107,13 @@ async function compileIn(
   const compiled = await compiler(join(root, entry), { root, fetchUrl });
   const outside = compiled.files.find((path) => !path.startsWith(root + sep));
   if (outside !== undefined) throw damaged(name, `its script imports ${outside}, which is outside it`);
-  // The temporary folder must not show in the plan, which would then differ each time.
+  // Remove the temporary folder's path from the bundle, or the plan would differ on every load.
   return { ...compiled, bundle: JSON.parse(JSON.stringify(compiled.bundle).replaceAll(root, "")) };
 }
 
 /** @throws LoadswarmError PLAN_UNREADABLE */
 export async function readArchive(bytes: Uint8Array, name: string): Promise<ArchiveContent> {
-  // A tar file ends with two blocks of zeros, so one that was cut off between two entries shows too.
+  // A tar file ends with two blocks of zeros. Checking them detects a file cut off between two entries.
   const end = bytes.subarray(-2 * BLOCK_BYTES);
   if (bytes.length % BLOCK_BYTES !== 0 || end.length < 2 * BLOCK_BYTES || end.some((byte) => byte !== 0))
     throw damaged(name, "it is not a whole tar file");
@@ -150,7 +150,7 @@ function metadataOf(bytes: Uint8Array, name: string): Pick<ArchiveContent, "entr
   let filename: string, pwd: string, options: unknown, env: unknown;
   try {
     ({ filename, pwd, options = null, env = null } = JSON.parse(text));
-    // The imports of a script from stdin start at the folder in which k6 was called.
+    // For a script from stdin, imports are relative to the folder in which k6 was run.
     if (filename === "file:///-") filename = `${pwd}/-`;
     filename = isUrl(filename) ? new URL(filename).href : decodeURIComponent(filename.replace(/^file:\/\//, ""));
   } catch {
@@ -163,7 +163,7 @@ function metadataOf(bytes: Uint8Array, name: string): Pick<ArchiveContent, "entr
   return { entry, options: withoutUnset(options ?? {}), env: (env ?? {}) as Variables };
 }
 
-/** k6 writes `dns` also if none of its keys is set. */
+/** Drops `dns` if all its values are null, because k6 writes it even then. */
 function withoutUnset({ dns, ...options }: Entries): Entries {
   return Object.values(dns ?? {}).some((value) => value !== null) ? { ...options, dns } : options;
 }

@@ -8,7 +8,7 @@ import { missingZonesText } from "../../../plan/zones.ts";
 import type { Entries } from "./options/values.ts";
 
 export interface Distribution {
-  /** The option that holds it. Older scripts have it under `ext.loadimpact`. */
+  /** The option that holds the distribution. Older scripts have it under `ext.loadimpact`. */
   readonly option: "cloud" | "ext";
   readonly entries: Readonly<Entries>;
 }

@@ -12,7 +12,7 @@ import { type Inspection, inspectScript } from "../runtime/inspect.ts";
 
 export interface InitInput {
   readonly bundle: Bundle;
-  /** These variables travel with the plan in any case. */
+  /** The variables that are always sent with the plan, whether or not the init code reads them. */
   readonly listed: Variables;
   readonly system: Variables;
   /** If true, the result must be the same on every agent that publishes the script. */
@@ -20,7 +20,7 @@ export interface InitInput {
 }
 
 export interface InitOutput extends Inspection {
-  /** The further variables of the system that the init code has read. */
+  /** The system variables, beyond `listed`, that the init code has read. */
   readonly read: readonly string[];
   /** With `mustRepeat`, these options had another value when the init code ran again. */
   readonly unsteady: readonly string[];
@@ -28,7 +28,7 @@ export interface InitOutput extends Inspection {
   readonly unsteadyArrays: readonly string[];
 }
 
-/** The second run of the init code sees a clock that is ahead by more than a year, a day, an hour and so on. */
+/** How far the clock is moved for the second run of the init code, so that every field of a date changes. */
 const CLOCK_SHIFT_MS = 34_650_061_001;
 
 export async function job(input: InitInput, host: JobHost<LogLine>): Promise<InitOutput> {
@@ -42,7 +42,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
     return inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open);
   };
   const again = mustRepeat ? await repeat(0) : inspection;
-  // The threads do not get the numbers of `makeRepeatable`. A script may also fail with other numbers.
+  // Retry with other random numbers, because load threads use the real `Math.random`. That run may throw.
   const isRandom = mustRepeat && inspection.arrays.size > 0 && /\brandom/i.test(bundle.code);
   const redrawn = isRandom ? await repeat(2 ** 40).catch(() => null) : inspection;
   const unsteady = Object.keys(inspection.options).filter(
@@ -51,14 +51,14 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const unsteadyArrays = [...inspection.arrays]
     .filter(([name, rows]) => [again, redrawn].some((other) => !isDeepStrictEqual(rows, other?.arrays.get(name))))
     .map(([name]) => name);
-  // Rows would make the plan differ from that of an agent of the previous release, which would then run beside it.
+  // Leave out the rows, or the plan would differ from the previous release's, and an upgrade would run both.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
   return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
 }
 
 /**
- * Makes `Math.random` give the same numbers everywhere, because scripts like to put a random id into their tags. The
- * returned function starts those numbers at `firstDraw` and moves the clock on, so that another run shows what varies.
+ * Makes `Math.random` deterministic, because scripts often put a random id into their tags. The returned function
+ * restarts the sequence at `firstDraw` and advances the clock, so that a second run reveals what varies.
  */
 function makeRepeatable(): (firstDraw: number) => Promise<void> {
   const { now } = Date;
@@ -68,7 +68,7 @@ function makeRepeatable(): (firstDraw: number) => Promise<void> {
   return async (firstDraw) => {
     drawn = firstDraw;
     shiftMs = CLOCK_SHIFT_MS;
-    // `new Date()` reads the real clock.
+    // Let real time pass too, because `new Date()` ignores the patched `Date.now`.
     await sleep(2);
   };
 }

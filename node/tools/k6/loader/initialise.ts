@@ -1,4 +1,4 @@
-// Compiles a script and runs its init code, again and again until the bundle has every module that the code requires.
+// Compiles a script and runs its init code, repeating both until the bundle has every module that the code requires.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { LogLine } from "../../../engine/base/resources.ts";
@@ -22,14 +22,14 @@ export async function initialise<Result extends { readonly init: InitOutput }>(s
   const required: string[] = [];
   let shownLines = 0;
   while (required.length <= MAX_COMPUTED_MODULES) {
-    // The sandbox starts while the compiler loads and works.
+    // Create the job first, so that the sandbox starts up while the script is compiled.
     const job: InitJob = new Job(new URL("./init-job.ts", import.meta.url));
     try {
       const { compileScript: compile } = await import("./compile/compile.ts");
       const compiled = await steps.compile((file, options) => compile(file, { ...options, required }));
       let lines = 0;
       const result = await steps.run(job, compiled, (line) => {
-        // Each run repeats what the one before it logged.
+        // Skip the lines that an earlier run of the init code has already logged.
         if (++lines <= shownLines) return;
         shownLines = lines;
         steps.log(line);

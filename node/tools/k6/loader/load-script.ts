@@ -36,18 +36,18 @@ export interface LoadedScript extends LoadedPlan {
 }
 
 export interface LoadOptions {
-  /** If true, the script may open only files in its own folder. An agent sets this, because it can read its keys. */
+  /** If true, the script may open only files in its own folder. Agents set this to protect their own keys. */
   readonly isConfined?: boolean;
   /** If true, the plan must be the same every time, because other agents publish it too. The default is `isConfined`. */
   readonly mustRepeat?: boolean;
   readonly initTimeoutMs?: number;
-  /** The content of a script that is in no file. Its imports start at the folder of the name that it is given. */
+  /** The script's source, if it is not read from a file. Its imports are relative to the folder of its given name. */
   readonly text?: Uint8Array;
   readonly archive?: UnpackedArchive;
   readonly fetchUrl?: FetchUrl;
 }
 
-/** Init code runs again for every VU, so code that takes this long could never serve a run. */
+/** Init code runs again for every VU, so init code that takes this long would make a run impossible. */
 const INIT_TIMEOUT_MS = 60_000;
 
 const UNSTEADY =
@@ -77,7 +77,7 @@ export async function loadScript(
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (computesNames) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
-    // An option with a distribution may have an effect, so it must not get the usual warning.
+    // Take out `cloud` or `ext` if it has a distribution, so that it gets no "has no effect" warning.
     const distribution = distributionIn(sources.exported);
     const others = Object.entries(sources.exported).filter(([option]) => option !== distribution?.option);
     const options = combineOptions(
@@ -112,7 +112,7 @@ export interface InitialisedScript extends Pick<CompiledScript, "checkExtensions
   /** The paths of the modules. */
   readonly files: readonly string[];
   readonly opened: OpenedFiles;
-  /** The script's `__ENV`, and those of its names that come from the system. */
+  /** The script's `__ENV`. `fromSystem` lists the names in it that come from the system's environment. */
   readonly env: Variables;
   readonly fromSystem: readonly string[];
   readonly computesNames: boolean;
@@ -184,7 +184,7 @@ export function namingScript<T>(file: string, read: () => T): T {
   }
 }
 
-/** The variables are part of the plan, and agents share a run only if they publish the same plan. */
+/** Checks system variables, which become part of the plan. Agents share a run only if their plans are identical. */
 function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn): void {
   const own = fromSystem.find((name) => OF_ONE_MACHINE.test(name));
   if (own !== undefined) {

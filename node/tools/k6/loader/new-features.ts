@@ -1,4 +1,4 @@
-// Finds what a script uses that agents of the previous release lack, so that only such a script leaves them out.
+// Lists the features a script uses that the previous release lacks, so that older agents skip only such scripts.
 
 import type { ScriptFeature } from "../../../plan/required-level.ts";
 import type { CompiledScript } from "./compile/compile.ts";
@@ -9,7 +9,7 @@ interface Compiled extends Pick<CompiledScript, "extensionsOf"> {
   readonly bundle: string;
 }
 
-/** A call that this misses throws on such an agent. */
+/** Matches a use of `http.query`. A call that this pattern misses throws on an agent of the previous release. */
 const QUERY = /\bhttp\w*(?:\.query\b|, \\"query\\")|\\"k6\/http\\"\)\[\\"query\\"\]/;
 
 /** Returns the plan's document with `script.uses`, if there is anything to list. */

@@ -12,7 +12,7 @@ export class OpenedFiles {
   /** The bytes by the path that the script gave. */
   readonly contents = new Map<string, Uint8Array>();
   readonly paths: string[] = [];
-  /** This is set if the script was refused a file that k6 would have read. */
+  /** Set if the script was denied a file that k6 would have read. */
   refusal: LoadswarmError | null = null;
   readonly #folder: string;
   readonly #isConfined: boolean;
@@ -20,8 +20,8 @@ export class OpenedFiles {
   #sizeBytes = 0;
 
   /**
-   * Relative paths start at `folder`. With `isConfined`, no file outside it is read. For an unpacked archive, `folder`
-   * and all other paths are taken below `root`, and no file outside that is read.
+   * Relative paths start at `folder`. With `isConfined`, no file outside `folder` is read. For an unpacked archive, all
+   * paths are resolved below `root`, and no file outside `root` is read.
    */
   constructor(folder: string, isConfined: boolean, root: string | null = null) {
     this.#root = root;

@@ -11,7 +11,7 @@ import { zonesOf } from "./distribution.ts";
 import { loadScript } from "./load-script.ts";
 import { scriptIn } from "./script-input.ts";
 
-/** `--vus` and `--duration` have k6's meaning for a script, unless `--rate` or `--spawn-rate` asks for ours. */
+/** `--vus` and `--duration` work as in k6, unless `--rate` or `--spawn-rate` selects loadswarm's meaning. */
 export const read: Reader = async (input, context) => {
   const { origin } = context;
   const options: SourceValues & ScriptFlags = context.options;
@@ -21,7 +21,7 @@ export const read: Reader = async (input, context) => {
     throw usageError("--target cannot be used with a script, which computes its own URLs", hint);
   }
   const isOurs = typeof (options.rate ?? options["spawn-rate"]) === "number";
-  // k6's options know no endless duration, so the script gets a finite one that is then replaced.
+  // k6's options have no endless duration, so load the script with a finite one and replace it below.
   const isEndless = isForever(options.duration ?? 0);
   const ofK6 = isEndless ? { ...options, duration: LIMITS.durationMs } : options;
   using script = await scriptIn(input, options.k6?.type ?? null, origin);

@@ -10,7 +10,7 @@ import { isK6Archive } from "./archive-paths.ts";
 import type { LoadOptions } from "./load-script.ts";
 import { moduleExporting } from "./remote-script.ts";
 
-/** Disposing of it removes the files of an archive. */
+/** A script to load. Disposing of this object deletes the files of an unpacked archive. */
 export interface ScriptInput extends Disposable {
   readonly file: string;
   readonly loadOptions: Pick<LoadOptions, "text" | "archive">;
@@ -24,12 +24,12 @@ export async function scriptIn(input: Input, type: K6Command["type"], origin: Or
     [Symbol.dispose]() {},
   });
   if (input.url !== null) return plain("remote.js", moduleExporting(input.url));
-  // The compiler reads a script that is a file, and says why it cannot.
+  // Leave a script file to the compiler, which reads it and reports any read error.
   const isScript = (head: () => Uint8Array): boolean => type === "js" || (type === null && !isK6Archive(head()));
   if (input.isFile && isScript(() => input.head())) return plain(input.name);
   const bytes = bytesOf(input);
   if (isScript(() => bytes)) return plain("-", bytes);
-  // The files of an upload are checked before they are compiled, which those inside an archive would escape.
+  // Uploaded files are checked before compilation, and files inside an archive would bypass that check.
   if (origin === "upload") {
     const hint = "Upload the script with its files, or use `loadswarm k6 run ARCHIVE --to URL`.";
     throw usageError("an archive of k6 cannot be uploaded", hint);

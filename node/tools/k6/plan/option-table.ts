@@ -1,25 +1,25 @@
-// Lists k6's options, one in each row. Their flags, variables, help and keys are derived from it. Every command loads
-// this file, so it holds only data.
+// The table of k6's options, from which their flags, variables, help and keys are derived. Every command loads this
+// file, so it holds only data.
 
 export interface Option {
-  /** Names the reader of the value. An option without a type takes any value, and its flag does not set it. */
+  /** Selects the parser in `READERS`. An option without a type accepts any value, and is not set by its flag. */
   readonly type?: OptionType;
   readonly flag?: string;
   readonly short?: string;
   /** The placeholder for the flag's value, unless the type implies it. */
   readonly value?: string;
-  /** The flag has this value unless `=` gives it another. */
+  /** The flag's value when it is given without `=VALUE`. */
   readonly bare?: string;
   readonly help?: string;
   /** `loadswarm run` has the flag too. */
   readonly isInRun?: true;
-  /** Other options have a variable that is named after them, such as `K6_MAX_REDIRECTS`. */
+  /** The option has no environment variable. By default an option has one, such as `K6_MAX_REDIRECTS`. */
   readonly hasNoVariable?: true;
-  /** The flag is for `k6 run` alone, or also for `k6 inspect`. Other flags are for `k6 run` and `k6 archive`. */
+  /** Which commands take the flag: only `k6 run`, or all of them. The default is `k6 run` and `k6 archive`. */
   readonly commands?: "run" | "all";
-  /** k6 writes the key of any other option even if it is unset. */
+  /** When `inspect` and archives include the option's key. By default they always do, even if it is unset. */
   readonly written?: "if set" | "never";
-  /** Says why the option has no effect here, or what to do instead. */
+  /** `noEffect` says why the option is ignored here. `refused` says why it is an error, and what to do instead. */
   readonly noEffect?: string;
   readonly refused?: string;
 }

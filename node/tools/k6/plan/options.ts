@@ -21,7 +21,7 @@ const IS_DURATION = /^(duration|startTime|gracefulStop|gracefulRampDown|timeUnit
 const SYSTEM_TAGS =
   "check error error_code expected_response group method name proto scenario service status subproto tls_version url";
 
-/** Adds the two defaults that k6 shows. */
+/** Adds the defaults of `summaryTrendStats` and `systemTags`, which k6 shows even if they are not set. */
 export function withDefaults(options: Readonly<Entries>): Entries {
   const summaryTrendStats = ["avg", "min", "med", "max", "p(90)", "p(95)"];
   return { summaryTrendStats, systemTags: SYSTEM_TAGS.split(" "), ...options };
@@ -35,7 +35,7 @@ export function scenarioOfShortcuts({ vus, duration, iterations, stages = [] }: 
   return { executor: "per-vu-iterations" };
 }
 
-/** Adds the defaults, and the scenario of the shortcuts if there is no other. */
+/** Adds the defaults. If there are no scenarios, adds the one that `vus`, `duration` and the like imply. */
 export function derivedOptions(options: Readonly<Entries>): Entries {
   const hasScenarios = Object.keys(options.scenarios ?? {}).length > 0;
   return {

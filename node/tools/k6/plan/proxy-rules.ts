@@ -2,7 +2,7 @@
 
 import type { Proxies } from "../../../plan/types.ts";
 
-/** In place of each URL, the result has the name of the variable that holds it. */
+/** The result holds the names of the proxy variables, not their URLs. */
 export function proxiesIn(env: Readonly<Record<string, string | undefined>>): Proxies {
   const set = (name: string): string | undefined => [name, name.toLowerCase()].find((each) => env[each]);
   const [http, https] = [set("HTTP_PROXY"), set("HTTPS_PROXY")];

@@ -19,10 +19,10 @@ export interface Compiled {
   readonly sources: ReadonlyMap<string, string>;
   /** The paths of all files in the bundle. */
   readonly paths: readonly string[];
-  /** Maps each refused module of Node that a package imports to that package. */
+  /** Maps each forbidden Node module that a package imports to the name of that package. */
   readonly refused: ReadonlyMap<string, string>;
   readonly usesFs: boolean;
-  /** If true, the code surely needs Node's streams, which agents of release 0.4 do not give to a processor. */
+  /** True if the code definitely needs Node's streams, which agents of release 0.4 do not provide to a processor. */
   readonly usesStreams: boolean;
 }
 
@@ -31,8 +31,8 @@ const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
 
 const FORM_DATA = /node_modules[\\/]form-data[\\/]lib[\\/]form_data\.js$/;
 /**
- * Stands for the package `form-data` in either build, because only the one for Node takes streams and buffers. It makes
- * a form iterable, so that `fetch` can send it. Agents of release 0.4 have only the form of browsers.
+ * Replaces the entry point of `form-data`, so that both bundles get its Node version, which accepts streams and
+ * buffers. Forms are made iterable so that `fetch` can send them. Agents of release 0.4 use the standard FormData.
  */
 const FORM_DATA_ENTRY = `
   module.exports = ${HOST}.chunksOf ? require("./form_data.js") : FormData;
@@ -45,7 +45,7 @@ export function findProcessor(path: string): string | null {
 }
 
 /**
- * `entry` is null for a test without a processor. Errors name files from `folder` on.
+ * `entry` is null for a test without a processor. Paths in errors are relative to `folder`.
  * @throws LoadswarmError SCRIPT_FAILED, PLAN_INVALID
  */
 export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
@@ -56,7 +56,7 @@ export async function compileProcessor(entry: string | null, folder: string, isC
   }
   const forNode = await bundle(entry, folder, isConfined, "node");
   if (forNode.refused.size === 0) return forNode;
-  // A package such as axios has a build for browsers, which uses `fetch` in place of Node's modules.
+  // Try the packages' browser builds. That of axios, for example, needs none of the forbidden Node modules.
   const forBrowsers = await bundle(entry, folder, isConfined, "browser").catch(() => forNode);
   return forBrowsers.refused.size < forNode.refused.size ? forBrowsers : forNode;
 }
@@ -75,10 +75,10 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
     conditions: [host],
     mainFields: host === "node" ? ["main", "module"] : ["browser", "main", "module"],
     resolveExtensions: [...EXTENSIONS, ".json"],
-    // For browsers, esbuild would otherwise put in a value of its own.
+    // Keep NODE_ENV as it is. In a browser build, esbuild would otherwise replace it with a constant.
     define: { "process.env.NODE_ENV": "process.env.NODE_ENV" },
     supported: { hashbang: false },
-    // A tsconfig.json can extend any file of the machine.
+    // Ignore tsconfig.json in an upload, because its `extends` could read any file on the machine.
     ...(isConfined && { tsconfigRaw: {} }),
     legalComments: "none",
     logLevel: "silent",
@@ -98,7 +98,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
   const usesStreams = Object.entries(metafile.inputs).some(
     ([input, { imports: all }]) =>
       all.some(({ path }) => path.startsWith("node:stream")) &&
-      // Without `fetch`, a form can only be the body of a step.
+      // If the code has no `fetch`, a form must be a step's body, which needs streams.
       (sources.has(resolve(folder, input)) || (FORM_DATA.test(input) && !/\bfetch\b/.test(code))),
   );
   return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };
@@ -107,7 +107,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
 class Imports implements Plugin {
   readonly name = "processor";
   readonly setup: Plugin["setup"];
-  // esbuild refuses a plugin with members that it does not know, so these are getters.
+  // Private fields with getters, because esbuild rejects a plugin that has unknown properties.
   readonly #sources = new Map<string, string>();
   readonly #refused = new Map<string, string>();
 
@@ -120,7 +120,7 @@ class Imports implements Plugin {
         if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
           const owner = packageOf(importer);
           if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
-          // Only the method `submit` of a form uses the network.
+          // Do not report form-data, because only its `submit` method uses the network.
           if (owner !== "form-data") this.#refused.set(name, owner);
         }
         return { path: name, namespace: "node" };
@@ -154,14 +154,14 @@ class Imports implements Plugin {
     return this.#refused;
   }
 
-  /** A bundle has one place, so each module that asks for its own gets it written in. */
+  /** Loads a module and inlines its `__dirname`, `__filename` and `import.meta`, which bundling would lose. */
   async #load(path: string, isConfined: boolean): Promise<{ contents: string; loader: Loader } | undefined> {
     const bytes = readFileSync(path);
     const isOwn = packageOf(path) === null && extname(path) !== ".json";
     const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
     checkNesting(relative(".", path), whole);
     if (extname(path) === ".json") return undefined;
-    // The bundler is a native program, which would read the source map that a module names wherever it lies.
+    // In an upload, disable source map comments. esbuild would otherwise read any file that they name.
     const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
     const loader = path.endsWith("ts") ? "ts" : "js";
     if (isOwn) this.#sources.set(path, text);
@@ -170,7 +170,7 @@ class Imports implements Plugin {
     const places = { __dirname: meta.dirname, __filename: path, "import.meta": meta };
     const define = Object.fromEntries(Object.entries(places).map(([name, value]) => [name, JSON.stringify(value)]));
     const options = { define, loader, sourcefile: path, sourcemap: "inline", sourcesContent: false } as const;
-    // The bundler reports a syntax error with its place.
+    // On a syntax error, pass the text on unchanged, so that the bundler reports the error's position.
     return transform(text, options).then(
       ({ code }) => ({ contents: code, loader: "js" }),
       () => ({ contents: text, loader }),

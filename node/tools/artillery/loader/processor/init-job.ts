@@ -18,11 +18,11 @@ export interface InitOutput {
   readonly functions: readonly string[];
   /** These are the functions that the plugin fake-data gives to templates. */
   readonly fakes: readonly string[];
-  /** The processor has read these variables of the system. */
+  /** The names of the environment variables that the processor read while loading. */
   readonly read: readonly string[];
 }
 
-/** A path that ends with this asks for the files in a folder, as a JSON list. */
+/** A suffix for `host.open`: a folder's path followed by it returns the folder's files as a JSON list. */
 export const LISTING = "\0";
 
 export async function job(

@@ -1,4 +1,4 @@
-// Loads an Artillery file as a script. Its flows travel as they are written, with the compiled processor.
+// Loads an Artillery file as a script. Agents receive its flows unconverted, together with the compiled processor.
 
 import { basename, dirname, extname, relative, resolve } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
@@ -46,14 +46,14 @@ import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
-/** Every load thread evaluates the processor again, and is replaced if that takes longer. */
+/** The time limit for loading the processor. Load threads load it again, and are replaced if they exceed this. */
 const INIT_TIMEOUT_MS = 60_000;
-/** Artillery waits for its last user, `before` and `after` without a limit. Code can take any time, so this is long. */
+/** The time limit for the last user, `before` and `after`. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
 /** The bundle leaves out these parts of `config`, which only the loader reads. */
 const OF_THE_LOADER = ["phases", "environments", "payload", "processor", "ensure", "includeFiles"];
 
-/** @throws PlanError for what is refused; LoadswarmError for a processor at fault */
+/** @throws PlanError if the file is refused; LoadswarmError for a faulty processor */
 export async function loadWithProcessor(
   script: Script,
   flags: ArtilleryFlags,
@@ -118,12 +118,12 @@ export async function loadWithProcessor(
   };
   const contents = { ...Object.fromEntries(files.contents), [ARTILLERY_BUNDLE]: Buffer.from(JSON.stringify(bundle)) };
   const loaded = planOf(script, at.gives(plan), withBlobs(JSON.stringify(plan), contents, maxFilesBytes), at, context);
-  // A hook may rewrite any URL.
+  // With a processor the origins are unknown, because a hook may rewrite any URL.
   const origins = needsJavaScript(script) ? [] : survey.originsWith({ $env: system, $processEnvironment: system });
   return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
 }
 
-/** Returns how long the run waits for its last user. Without a processor, the steps tell how long one can take. */
+/** Returns how long the run waits for its last user. Without a processor, this is estimated from the steps. */
 function waitMsOf(scenarios: readonly Loose[], config: Loose, { hasEndlessLoop }: Survey): number {
   if (hasEndlessLoop) return MIN_GRACEFUL_STOP_MS;
   if (config["processor"]) return LONGEST_USER_MS;
@@ -178,7 +178,7 @@ function flowsOf(values: Values, chosen: string | null, env: Environment, survey
   return { ...hook("before"), scenarios, ...hook("after") };
 }
 
-/** With a config file, Artillery looks for the processor beside that first. */
+/** Finds the processor's file. Like Artillery, it looks beside the config file first, if there is one. */
 function entryOf(written: unknown, folders: readonly string[], at: Place): string | null {
   if (!written) return null;
   const found = folders.map((folder) => findProcessor(resolve(folder, String(written)))).find(Boolean) ?? null;
@@ -186,7 +186,7 @@ function entryOf(written: unknown, folders: readonly string[], at: Place): strin
   return found;
 }
 
-/** Adds `includeFiles` and what requests upload, and returns the content types. A variable in a path stands for any text. */
+/** Adds `includeFiles` and uploaded files, and returns their content types. A variable in a path acts as `*`. */
 function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles, at: Place): Record<string, string> {
   for (const [i, pattern] of listOf(included).entries())
     if (files.addAll(String(pattern)).length === 0) at.itemOf(included, i).refuse(`there is no file ${pattern}`);
@@ -198,7 +198,7 @@ function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles,
   return Object.fromEntries(Array.from(files.contents.keys(), (path) => [path, mediaTypeOf(extname(path))]));
 }
 
-/** Returns the plan's `tls`, in which each path is the name under which its file travels. */
+/** Returns the plan's `tls`, and adds its files to `files`. Each path becomes absolute, as it is the file's key. */
 function tlsWithFiles(config: Values, file: string, files: RunFiles, at: Place): Values | undefined {
   const { tls } = tlsOf(config, at);
   const folder = dirname(file);
@@ -219,7 +219,7 @@ async function inspect(
 ): Promise<{ compiled: Compiled; init: InitOutput }> {
   if (entry === null && !input.usesFakeData)
     return { compiled: await compileProcessor(null, folder, true), init: { functions: [], fakes: [], read: [] } };
-  // The sandbox starts while the compiler works.
+  // Create the job first, so that the sandbox starts up while the processor is compiled.
   const job = new Job<InitInput, InitOutput, LogLine>(new URL("./init-job.ts", import.meta.url));
   const open = (path: string): Uint8Array => {
     if (path.endsWith(LISTING)) return Buffer.from(JSON.stringify(files.addAll("*", path.slice(0, -LISTING.length))));
@@ -257,7 +257,7 @@ function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place)
   if (writer !== undefined) at.note(`calls ${writer}, which throws, because a processor cannot write files`);
 }
 
-/** Agents that publish one file share a run only if they all make the same plan of it. */
+/** Refuses values that differ between agents. Agents that publish a file share a run only if their plans match. */
 function checkShared(config: string, sent: Variables, at: Place): void {
   const own = [...Object.keys(sent), ...variablesIn(config)].find((name) => OF_ONE_MACHINE.test(name));
   const varying = own ?? /\{\{\s*(\$random\w+)/.exec(config)?.[1];
@@ -267,7 +267,7 @@ function checkShared(config: string, sent: Variables, at: Place): void {
     );
 }
 
-/** Artillery sends no value for a template with an unknown function. A processor may add one to `context.funcs`. */
+/** Warns about unknown template functions. A name in `code` is accepted, as it may be added to `context.funcs`. */
 function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: string, at: Place): void {
   const known = [...Object.keys(FUNCTIONS), "$template", ...fakes];
   for (const [, name] of JSON.stringify(flows).matchAll(/\{\{\s*(\$\w+)\s*\(/g))
@@ -275,7 +275,7 @@ function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: stri
       at.note(`nothing defines ${name}(), so its template has no value, as under Artillery${didYouMean(name!, known)}`);
 }
 
-/** Returns the variables of the system that flows or code can be seen to read. Only those travel to the agents. */
+/** Returns the environment variables that `text` visibly reads. Only those are sent to the agents. */
 function variablesIn(text: string): ReadonlySet<string> {
   return usesOf(text.replace(/\bprocess\.env\b|\$env\b|\$processEnvironment\b/g, "__ENV")).names;
 }

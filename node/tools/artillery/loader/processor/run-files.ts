@@ -1,4 +1,4 @@
-// Collects the files that travel with a processor, which can read no others on an agent.
+// Collects the files that are sent to the agents with a processor. The processor can read no other files there.
 
 import { globSync, realpathSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
@@ -10,13 +10,13 @@ import { LIMITS } from "../../../../plan/defaults.ts";
 /** Matches one string, or several in a row such as the arguments of `path.join`. */
 const STRINGS = /(?:(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)\s*,\s*)*(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)/g;
 const BEFORE_A_PATH = /__dirname|\b(?:join|resolve|read(?:File|dir)\w*|createReadStream)\(/;
-/** A folder that the code only names travels if it has at most this many files. A larger one is probably not meant. */
+/** A folder named in the code is sent only if it has at most this many files. A larger one is probably a mismatch. */
 const MAX_GUESSED_FILES = 100;
 
 export class RunFiles {
   /** The bytes by absolute path. */
   readonly contents = new Map<string, Uint8Array>();
-  /** This is set if a file exists but may not travel. */
+  /** Set if a file exists but may not be sent to the agents. */
   refusal: LoadswarmError | null = null;
   readonly #folder: string;
   readonly #isConfined: boolean;
@@ -29,7 +29,7 @@ export class RunFiles {
     this.#maxBytes = maxBytes;
   }
 
-  /** Returns null if there is no such file. @throws LoadswarmError if it cannot travel */
+  /** Returns null if there is no such file. @throws LoadswarmError if it may not be sent */
   add(path: string): Uint8Array | null {
     if (this.contents.has(path)) return this.contents.get(path)!;
     if (statsOf(path)?.isFile() !== true) return null;
@@ -55,15 +55,15 @@ export class RunFiles {
   }
 
   /**
-   * A function reads its files only during the run, so this adds those that a string in the code names, from the folder
-   * of the module or from the working directory. Of a path with a variable part, it adds the folder before that.
+   * Guesses the files that functions will read during the run, from the strings in their code. Strings are resolved
+   * against the module's folder and the working directory. For a path with a variable part, the whole folder is added.
    */
   addNamed(sources: ReadonlyMap<string, string>): void {
     for (const [module, code] of sources) {
       const bases = new Set([dirname(module), this.#folder, process.cwd()]);
       const withoutImports = code.replace(/(?:\brequire\(|\bfrom|\bimport\(?)\s*(["']).*?\1|^\s*\/\/.*/gm, "");
       for (const { 0: list, index } of withoutImports.matchAll(STRINGS)) {
-        // A word such as "data" or "config" often names a folder by chance.
+        // Accept a folder only where a path is likely. Words such as "data" often match a folder by chance.
         const isPath = BEFORE_A_PATH.test(withoutImports.slice(Math.max(0, index - 40), index + "`${__dirname".length));
         const parts = Array.from(
           list.matchAll(/(["'`])(?:\$\{[^}]*\})?(.*?)(?:[^/]*\$\{.*?)?\1/g),

@@ -16,12 +16,12 @@ import { hasTemplate } from "../templates.ts";
 import { type Values, listOf, mapOf } from "../values.ts";
 
 export class Survey {
-  /** These are the templates of the files that requests upload. */
+  /** The paths of the files that requests upload. A path may contain templates. */
   readonly uploads: { readonly path: string; readonly at: Place }[] = [];
   hasEndlessLoop = false;
   readonly #calls: { readonly name: string; readonly at: Place }[] = [];
   readonly #conditions: { readonly text: string; readonly at: Place }[] = [];
-  /** A loop has nothing but one of these `whileTrue` functions to end it. */
+  /** The `whileTrue` functions of loops that have no other way to end. */
   readonly #soleEnds: string[] = [];
   readonly #hasExpect: boolean;
   readonly #urls: unknown[];
@@ -32,7 +32,7 @@ export class Survey {
     this.#hasExpect = "expect" in mapOf(config["plugins"]);
   }
 
-  /** Returns a scenario, `before` or `after` as the bundle has it. */
+  /** Checks a scenario, `before` or `after`, and returns it in the form that `Bundle` stores. */
   scenario(written: Values, defaultEngine: unknown, at: Place): Loose {
     const engine = engineOf(written, defaultEngine, at);
     for (const hook of HOOKS.filter((each) => each in written)) {
@@ -44,7 +44,7 @@ export class Survey {
     return { ...written, engine, flow: listOf(written["flow"]).flat() };
   }
 
-  /** Warns of each function that the flows name and the processor lacks. Without a processor, `file` is null. */
+  /** Warns about each function that the flows call but the processor lacks. `file` is null without a processor. */
   checkFunctions(functions: readonly string[], file: string | null): void {
     for (const { name, at } of this.#calls.filter((call) => !functions.includes(call.name))) {
       if (file === null) at.refuseCall();
@@ -60,7 +60,7 @@ export class Survey {
     }
   }
 
-  /** Warns of each variable whose name stands nowhere in `test` but in templates. Only a processor could set it. */
+  /** Warns about each variable that `test` mentions only inside templates. Only a processor could define it. */
   checkVariables(test: unknown): void {
     const words = new Set([
       "target",
@@ -73,7 +73,7 @@ export class Survey {
         if (!words.has(name!)) at.note(`nothing defines ${whole}, so it is undefined, as it is under Artillery`);
   }
 
-  /** Returns the origins of the target and of the absolute URLs, as far as these variables tell them. */
+  /** Returns the origins of the target and of absolute URLs, skipping those that `vars` cannot resolve. */
   originsWith(vars: Loose): string[] {
     const starts = this.#urls.map((url) => /^(?:\w+:\/\/)?[^/?#]*/.exec(String(url))![0]);
     const known = starts.filter((start) => !/\{\{(?!\s*\$(?:env|processEnvironment)\.)/.test(start));
@@ -124,7 +124,7 @@ export class Survey {
       place.refuse("is not a step of this scenario's engine");
   }
 
-  /** A hook may read any key of its request, so only a request without one is told of unknown keys. */
+  /** Checks a request. Unknown keys get a warning only if it has no hook, because a hook may read any key. */
   #request(written: unknown, at: Place): void {
     const options = isMap(written) ? written : { url: written };
     if (!(options["url"] || options["uri"])) at.refuse("needs a url");

@@ -8,7 +8,7 @@ import type { Document } from "../../../../loader/overrides.ts";
 import { LIMITS } from "../../../../plan/defaults.ts";
 import { planOfUrl } from "./url-plan.ts";
 
-/** The URLs travel in the plan, and this leaves room for the rest of it. */
+/** The URLs are stored in the plan. This limit leaves room for the rest of the plan within its size limit. */
 const MAX_ROWS_BYTES = 1_000_000;
 
 const FORMAT_HINT = "Write one http:// or https:// URL on each line. A line that begins with # is a comment.";
@@ -45,7 +45,7 @@ export function urlsOf(input: Input): URL[] {
 export function planOfUrls(urls: readonly URL[], values: SourceValues): Document {
   const plan = planOfUrl(new URL(urls[0]!.origin), values) as Document;
   const [step] = plan.scenarios["default"]!["flow"] as [Record<string, unknown>];
-  // The method decides which key holds the URL.
+  // The URL's key depends on the method, so find it by its placeholder value "/".
   step[Object.keys(step).find((key) => step[key] === "/")!] = "{{ url }}";
   return { ...plan, target: originsOf(urls), data: { urls: { fields: ["url"], rows: rowsOf(urls) } } };
 }

@@ -12,7 +12,7 @@ const DEFAULT_RATE = 50;
 export const DEFAULT_DURATION_MS = 10_000;
 /** `--requests` alone uses this many connections, as hey and oha do. */
 const DEFAULT_CONNECTIONS = 50;
-/** A plan may not set this header, so it becomes the setting that turns keep-alive off. */
+/** A plan may not set `Connection: close`, so that header is turned into the setting `close: "close"`. */
 const CONNECTION_CLOSE = /^\s*connection\s*:\s*close\s*$/i;
 
 type Written = Record<string, unknown>;
@@ -52,7 +52,7 @@ export function loadOf(values: SourceValues): Written {
     const perSecond = rate ?? DEFAULT_RATE;
     const lengthMs = requests === null ? (duration ?? DEFAULT_DURATION_MS) : (requests / perSecond) * 1000;
     const limit = connections === null ? {} : { maxVUs: connections };
-    // A rate per length of the run gives exactly the number of requests, however the length is rounded.
+    // With --requests, use the whole duration as `timeUnit`, so that rounding cannot change the count.
     const length = formatDuration(Math.ceil(lengthMs));
     const pace = requests === null ? { rate: perSecond } : { rate: requests, timeUnit: length };
     return { executor: "constant-arrival-rate", ...pace, duration: length, ...limit };
@@ -103,7 +103,7 @@ function headersOf(lines: readonly string[]): Record<string, string> {
   return Object.fromEntries(headers.values());
 }
 
-/** A variable stands for a value, so that a template of JSON counts as JSON. */
+/** Replaces each `{{ variable }}` with 0 before parsing, so that JSON with templates also counts as JSON. */
 function isJson(text: string): boolean {
   try {
     return typeof JSON.parse(text.replace(/\{\{[^{}]*\}\}/g, "0")) === "object";

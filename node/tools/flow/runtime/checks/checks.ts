@@ -22,18 +22,18 @@ const NOT_JSON = "(not JSON)";
 const EMPTY = "(empty)";
 const TOO_LARGE = `the value has more than ${LIMITS.valueLength} characters or is nested too deeply`;
 
-/** The code that sends a step's request implements this, and the evaluation finds it as `EvaluationSink.caller`. */
+/** Receives the results of evaluating a response. The sender of the request passes it as `EvaluationSink.caller`. */
 export interface Receiver {
   readonly variables: Variables;
   /** The value is null if the capture has failed. */
   onValue(slot: number, value: unknown): void;
-  /** `failure` is why the response ends the iteration as failed, or null if it does not. */
+  /** `failure` is the reason to fail the iteration, or null if the iteration may continue. */
   onEvaluated(failure: string | null): void;
 }
 
 type CheckTest = (response: ParsedResponse, variables: Variables) => boolean;
 
-/** `failure` is the reason with which a miss ends the iteration, or null if it does not. */
+/** `failure` is the reason given when this check fails the iteration. Null if the check never ends it. */
 interface CompiledCheck {
   readonly passes: CheckTest;
   readonly failure: string | null;
@@ -57,7 +57,7 @@ class StepEvaluation implements Evaluation {
   readonly #checks: readonly CompiledCheck[];
   readonly #captures: readonly CompiledCapture[];
   readonly #awaited: readonly CheckTest[];
-  /** The conditions come last among the checks, from this position on. */
+  /** The index of the first check of kind "condition". Those checks come last in the list. */
   readonly #firstCondition: number;
 
   constructor(step: RequestStep, scope: Scope) {
@@ -182,7 +182,7 @@ function actualOf(check: Check, response: ParsedResponse): string {
   }
   if (check.kind === "maxDuration") return `${(exchange.endMs - exchange.startMs).toFixed(1)} ms`;
   const source = sourceOf(check);
-  // A condition has no single value, and its variables are not known here.
+  // A condition has no single actual value to show, and its variables are not available here.
   if (source === null) return "";
   const value = compileSource(source).find(response);
   if (source.kind !== "json") return value === undefined ? NO_VALUE : value === "" ? EMPTY : String(value);

@@ -5,19 +5,19 @@ import { compileValue } from "../values/template.ts";
 import { areEqual, compare, contains, lengthOf, textOf } from "../values/values.ts";
 import type { Scope, Variables } from "../values/variables.ts";
 
-/** The value is undefined if the response does not have it. */
+/** `value` is undefined if it is missing from the response. */
 export type Test = (value: unknown, variables: Variables) => boolean;
 
 export interface Subject {
-  /** A JSON value equals a literal only if it has the same type. Text equals the number or flag that it spells. */
+  /** True for JSON, where a value equals a literal only if the types match. Otherwise "1" also equals 1. */
   readonly isTyped: boolean;
-  /** The value is a list of matches. A test of one value then needs at least one match, and must hold for each. */
+  /** True if the value is a list of matches. A single-value test must then hold for all, and fails if there are none. */
   readonly isMany: boolean;
 }
 
 type Relation = (value: unknown, operand: unknown) => boolean;
 
-/** An integer that is too large for a double is expected as text, because YAML cannot hold it as a number. */
+/** Compares an integer too large for a double by its digits. A plan must write such an integer as a string. */
 export function isSameJson(value: unknown, expected: unknown): boolean {
   return (JSON.isRawJSON(value) ? value.rawJSON : value) === expected;
 }
@@ -77,12 +77,12 @@ function valueTests(matcher: Matcher, isTyped: boolean, scope: Scope): Test[] {
   return tests;
 }
 
-/** A variable may hold as text what the response has as a number, so the two are compared as in a condition. */
+/** If `expected` is a template, compares loosely, because a variable may hold a number as text. */
 function equalityFor(expected: unknown, isTyped: boolean): Relation {
   return isTyped && !(typeof expected === "string" && expected.includes("{{")) ? isSameJson : areEqual;
 }
 
-/** The test fails if the operand is a template that has no value. */
+/** Builds a test that compares a value with `operand`. It fails if `operand` is a template with no value. */
 function against(operand: unknown, scope: Scope, relation: Relation): Test {
   const read = compileValue(operand, scope);
   return (value, variables) => {
@@ -99,7 +99,7 @@ function typeOf(value: unknown): string {
   return value === null ? "null" : Array.isArray(value) ? "array" : JSON.isRawJSON(value) ? "number" : typeof value;
 }
 
-/** V8 runs out of stack if a group repeats too often. That counts as no match. */
+/** A regex group that repeats too often overflows V8's stack. Treat that as no match. */
 function isFound(pattern: RegExp, text: string): boolean {
   try {
     return pattern.test(text);

@@ -27,11 +27,11 @@ type Path = readonly (string | number)[];
 /** A response whose body is decompressed, decoded and parsed lazily, and at most once. */
 export class ParsedResponse {
   readonly exchange: Exchange;
-  /** The parsed HTML document is kept here by the first CSS selector. */
+  /** Caches the parsed HTML document. The first CSS selector sets it. */
   document: object | null = null;
-  /** The parsed XML document is kept here by the first XPath. */
+  /** Caches the parsed XML document. The first XPath query sets it. */
   xml: XmlDocument | false | null = null;
-  /** This says why the body could not be read as it was meant, which may be why a value is not found. */
+  /** A problem in decoding or parsing the body, if any. It may explain why a value was not found. */
   problem: string | null = null;
   readonly #sink: EvaluationSink | undefined;
   #body: Buffer | null = null;
@@ -59,13 +59,13 @@ export class ParsedResponse {
     return (this.#text = decodedText(this.body, contentType));
   }
 
-  /** A body that is in UTF-8 already is not decoded for this. */
+  /** The body as UTF-8 bytes. A body that is already UTF-8 is returned without decoding. */
   get utf8(): Buffer {
     return (this.#utf8 ??=
       charsetOfBody(this.body, this.exchange.header("content-type")) === null ? this.body : Buffer.from(this.text));
   }
 
-  /** A cookie that the response does not set may be in the jar, from a redirect or an earlier step. */
+  /** Returns the cookie that the response sets, or else the one that a redirect or earlier step left in the jar. */
   cookie(name: string): string | undefined {
     const value = valueSetBy(this.exchange.values?.("set-cookie") ?? [], name);
     if (value !== undefined) return value ?? undefined;
@@ -73,14 +73,14 @@ export class ParsedResponse {
     return pairs.map((pair) => valueOfPair(pair, name)).find((each) => each !== undefined);
   }
 
-  /** The value is undefined if the body is not JSON. */
+  /** The parsed body, or undefined if it is not JSON. */
   get json(): unknown {
     if (!this.#isParsed) this.#json = parseJson(this.text);
     this.#isParsed = true;
     return this.#json;
   }
 
-  /** Returns the value at a simple path, which is given both as its segments and as the steps of the scanner. */
+  /** Returns the JSON value at a simple path. `steps` is the same path in the form that `followPath` takes. */
   valueAt(path: Path, steps: readonly PathStep[]): unknown {
     const reached = this.#isParsed || this.#scans++ >= MAX_SCANS ? null : followPath(this.utf8, steps);
     if (reached === null) return valueAt(this.json, path);
@@ -187,7 +187,7 @@ function compileSearch(
   };
 }
 
-/** A body that is nested too deeply, or that repeats a group too often, exhausts the stack. Nothing is found then. */
+/** Treats an exception as "not found". Deep nesting or a much-repeated regex group can overflow the stack. */
 function guarded(find: Finder["find"]): Finder["find"] {
   return (response) => {
     try {

@@ -44,7 +44,7 @@ export function escapeJson(value: string): string {
   return PLAIN_JSON_VALUE.test(value) ? value : JSON.stringify(value).slice(1, -1);
 }
 
-/** Matches the text before a variable that starts the URL or is part of its origin. */
+/** Matches the text before a variable if that variable starts the URL or is part of its origin. */
 const BEFORE_ORIGIN = /^(?:(?:[A-Za-z0-9+.-]|\{\{\}\})+:\/\/[^/?]*)?$/;
 
 /**
@@ -56,7 +56,7 @@ export const inUrl: EscapeContext = (before) => {
   return before.includes("?") ? escapeComponent : escapePath;
 };
 
-/** Chooses the escapes for the variables of the body `template`. The result serves one compilation of that template. */
+/** Chooses how to escape the variables of a body. The result has state, so use it for one compilation only. */
 export function inBody(format: BodyFormat, template: string): EscapeContext {
   if (format !== "json") return () => (format === "form" ? escapeComponent : null);
   // The body is scanned once, because scanning the text before each variable would take quadratic time.
@@ -77,9 +77,7 @@ function* jsonEscapes(template: string): Generator<Escape | null, undefined> {
   }
 }
 
-/**
- * Inserts values unchanged. Headers use this, because they have no escape for the characters that they cannot carry.
- */
+/** Inserts values unchanged. Used for headers, which have no way to escape forbidden characters. */
 export const verbatim: EscapeContext = () => null;
 
 export const inQuery: EscapeContext = () => escapeComponent;

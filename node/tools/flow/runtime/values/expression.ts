@@ -6,7 +6,7 @@ import { GENERATORS, IMPLEMENTATIONS, finite } from "./functions.ts";
 import { areEqual, compare, contains, isTruthy, memberOf, numberOf } from "./values.ts";
 import type { Reader, Scope } from "./variables.ts";
 
-/** A function whose result would be longer gives no value. A chain of filters could otherwise double it each time. */
+/** A longer string result counts as no value. Otherwise a chain of filters could double its size at each step. */
 const MAX_RESULT_CHARS = 16_777_216;
 
 const OPERATORS: Readonly<Record<Operator, (a: Reader, b: Reader) => Reader>> = {
@@ -26,7 +26,7 @@ const OPERATORS: Readonly<Record<Operator, (a: Reader, b: Reader) => Reader>> = 
   "%": (a, b) => (variables) => finite(numberOf(a(variables)) % numberOf(b(variables))),
 };
 
-/** Compiles a condition or another expression of a valid plan that stands without braces. */
+/** Compiles an expression that is written without braces, such as a condition. It must already be validated. */
 export function compileText(text: string, scope: Scope): Reader {
   return compileExpression(valid(parseExpression(text)), scope);
 }

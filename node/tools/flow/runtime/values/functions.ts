@@ -1,4 +1,4 @@
-// Implements the functions and filters of expressions. A function gives no value if an argument does not suit it.
+// Implements the functions and filters of expressions. A function returns undefined for an invalid argument.
 
 import { randomUUID } from "node:crypto";
 import { LIMITS } from "../../../../plan/defaults.ts";
@@ -11,7 +11,7 @@ type Implementation = (...args: unknown[]) => unknown;
 
 const LETTERS_AND_DIGITS = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"];
 
-/** These give a new value at every use. The others depend on their arguments alone. */
+/** The functions that return a new value on every call. All other functions depend only on their arguments. */
 export const GENERATORS: ReadonlySet<FunctionName> = new Set([
   "random",
   "randomInt",
@@ -60,7 +60,7 @@ function timestamp(format: unknown = "ms"): unknown {
 }
 
 function number(value: unknown): unknown {
-  // An id with more digits than a double has must keep them all.
+  // Keep all digits of an integer that is too long for a double, such as a 64-bit id.
   if (typeof value === "string" && /^-?[1-9]\d{15,}$/.test(value)) return parseJson(value);
   return JSON.isRawJSON(value) ? value : finite(numberOf(value));
 }

@@ -1,4 +1,4 @@
-// Compiles the parameters under `query`. A value that is only a list variable repeats its name for each element.
+// Compiles the parameters under `query`. If a parameter's value is a list, the parameter is repeated for each element.
 
 import { valid } from "../../../../plan/syntax/read-result.ts";
 import { lastFilterOf, mapLiterals, parseTemplate, type TemplatePart } from "../../../../plan/syntax/template.ts";

@@ -23,7 +23,7 @@ export interface Template {
   readonly constant: string | null;
   /** Returns the rendered text, or null if a variable or an expression has no value. */
   render(variables: Variables): string | null;
-  /** Returns what stands between the first braces that have no value, or null if all have one. */
+  /** Returns the source text of the first `{{ }}` placeholder that has no value, or null if all have values. */
   missing(variables: Variables): string | null;
 }
 
@@ -66,7 +66,7 @@ function render(parts: readonly (string | Rendering)[], variables: Variables): s
   return text;
 }
 
-/** Returns the text itself if it is known before the run, as that of an environment variable or a secret is. */
+/** Returns a string if the value is constant, like an environment variable or a secret. Otherwise a function. */
 function compilePlaceholder(part: Placeholder, scope: Scope, escape: ReturnType<EscapeContext>): string | Rendering {
   const read = readerOf(part, scope);
   const filter = lastFilterOf(part);
@@ -106,7 +106,7 @@ export function compileValue(value: unknown, scope: Scope): Reader {
   const lone = lonePlaceholder(value);
   if (lone !== null && lastFilterOf(lone) !== "json") return readerOf(lone, scope);
   const template = compileTemplate(value, scope, verbatim);
-  // `| json` keeps the type here as it does in a JSON body.
+  // A lone placeholder with `| json` keeps its type here, as it does in a JSON body.
   return lone === null
     ? (variables) => template.render(variables) ?? undefined
     : (variables) => parseJson(template.render(variables) ?? "");

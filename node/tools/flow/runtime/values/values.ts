@@ -38,7 +38,7 @@ function withAllDigits(_: string, value: unknown, { source }: { source: string }
 export function boundedJson(value: unknown): string | null {
   let length = 0;
   try {
-    // With a replacer function V8 limits the nesting depth. Without one, the time grows with the square of the depth.
+    // Use a replacer, which makes V8 limit the nesting depth. Without it, deep nesting takes quadratic time.
     const text = JSON.stringify(value, (_, each: unknown) => {
       length += typeof each === "string" ? each.length + 1 : 1;
       if (length > LIMITS.valueLength) throw new RangeError("too long for a variable");
@@ -69,20 +69,20 @@ export function textOf(value: unknown): string | null {
   }
 }
 
-/** Text counts as the number that it spells, because cells, headers and environment variables are always text. */
+/** Converts numeric text too, because table cells, headers and environment variables are always text. */
 export function numberOf(value: unknown): number {
   if (typeof value === "number") return value;
   if (JSON.isRawJSON(value)) return Number(value.rawJSON);
   return typeof value === "string" && NUMERIC.test(value) ? Number(value) : Number.NaN;
 }
 
-/** For the same reason, the texts "false" and "0" are false. */
+/** The strings "false" and "0" are false, because cells, headers and environment variables are always text. */
 export function isTruthy(value: unknown): boolean {
   if (typeof value === "string") return value !== "" && value !== "false" && value !== "0";
   return Array.isArray(value) ? value.length > 0 : Boolean(value);
 }
 
-/** A value equals the text that spells it, and no value equals null. */
+/** Compares loosely: 1 equals "1", true equals "true", and undefined equals null. */
 export function areEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a === "number" || typeof b === "number") return numberOf(a) === numberOf(b);

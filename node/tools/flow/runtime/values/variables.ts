@@ -30,7 +30,7 @@ export interface Variables {
   rowOf(table: Table, name: string): number;
 }
 
-/** These stand in while a constant is computed. */
+/** Dummy variables for evaluating a constant template. */
 export const NO_VARIABLES: Variables = { k: 0, row: 0, vu: 0, run: "", slots: [], rowOf: () => -1 };
 
 /** Reads a variable or evaluates an expression. Returns undefined if there is no value. */
@@ -46,17 +46,17 @@ const READERS: Readonly<Record<Builtin | typeof TIMESTAMP, Reader>> = {
 };
 
 /**
- * The variables that the templates of one scenario may use. Those of steps shadow data fields, which shadow built-ins.
- * The first slots are those of setup, and the next those of vuSetup.
+ * The variables that one scenario's templates may use. A step's variable shadows a data field, which shadows a
+ * built-in. Slots are assigned first to the variables of setup, then to those of vuSetup.
  */
 export class Scope {
-  /** The values of this many slots last as long as the VU. */
+  /** The first `lastingCount` slots keep their values from one iteration of a VU to the next. */
   readonly lastingCount: number;
   readonly #plan: Plan;
   readonly #scenario: Scenario;
   readonly #inputs: RunInputs;
   readonly #named = new Map<string, number>();
-  /** These slots hold the row that each table has given to the iteration. */
+  /** Maps each table's name to the slot that holds the iteration's row number in that table. */
   readonly #rows = new Map<string, number>();
   #tables: Readonly<Record<string, Table>> | null = null;
   #slotCount = 0;
@@ -85,7 +85,7 @@ export class Scope {
     return this.#slotCount++;
   }
 
-  /** Gives variables slots of their own while `compile` runs, so that nested loops can use the same names. */
+  /** Binds these variables to their slots only while `compile` runs, so that nested loops can reuse names. */
   within<T>(variables: readonly (readonly [name: string, slot: number])[], compile: () => T): T {
     const outer = variables.map(([name]) => [name, this.#named.get(name)] as const);
     for (const [name, slot] of variables) this.#named.set(name, slot);
@@ -126,7 +126,7 @@ export class Scope {
     }
   }
 
-  /** Returns a reader of a number that starts at 0 like `vu`, but that no VU of another scenario has. */
+  /** Returns a reader of the VU's number that starts at 0 and is unique across all scenarios. */
   #uniqueVu(): (variables: Variables) => number {
     const index = this.#plan.scenarios.findIndex(({ name }) => name === this.#scenario.name);
     const idOf = index < 0 ? (vu: number) => vu + 1 : vuIdsOf(this.#plan, index);
@@ -135,7 +135,7 @@ export class Scope {
 
   #fieldReader(name: string, data: DataTable, column: number): Reader {
     const { rows, order, file } = data;
-    // A connection logs in once, so its VU keeps the row that it logged in with.
+    // If the row holds a connection's credentials, the VU keeps that row, because it logs in only once.
     const keepsRow = logsInWith(this.#scenario, data) || connectsWith(this.#plan, this.#scenario, data);
     const ownRow = keepsRow ? this.#uniqueVu() : null;
     // In sequence, rows are selected by iteration number, so the swarm as a whole reads the table in order.

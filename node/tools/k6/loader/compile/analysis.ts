@@ -1,6 +1,6 @@
-// Finds the calls that may block, and the functions that contain them. It follows blocking functions through variables
-// and well-known callbacks. Once one escapes from there, as into an object, every call of an unknown function may
-// block. Erring on that side costs only a little time, because the compiled code waits only if a call did block.
+// Finds the calls that may block, such as `http.get()`, and the functions that contain them. Blocking functions are
+// tracked through variables and well-known callbacks. If one escapes tracking, for example into an object, every
+// unknown call is assumed to block. That costs little, because the compiled code waits only if a call did block.
 
 import type { AnyNode } from "acorn";
 import { BUILT_IN_MODULES } from "../../runtime/modules.ts";
@@ -30,7 +30,7 @@ import { isDirectEval, ownerOf, type Syntax } from "./syntax.ts";
 
 type Call = Of<"CallExpression" | "NewExpression">;
 
-/** Refuses the script because of a node. */
+/** Throws an error that rejects the script and points to the syntax node. */
 export type Refuse = (node: AnyNode, message: string, hint: string) => never;
 
 /** Names an export of a built-in module. The name is undefined for the module itself. */
@@ -44,22 +44,22 @@ const NEVER_FUNCTIONS = new Set(
 );
 
 export class Analysis {
-  /** The calls that may block, including the uses of an accessor, and whether the place of each can wait. */
+  /** The calls and accessor uses that may block. The value is true if the code at that position can wait. */
   readonly calls = new Map<AnyNode, boolean>();
-  /** The functions that contain such a call, and the program if its top level does. */
+  /** The functions that contain a call that may block. Includes the program node if its top level does. */
   readonly functions = new Set<AnyNode>();
-  /** The generators that contain such a call. It is their `next` that blocks. */
+  /** The generators that contain a call that may block. For them, it is `next()` that blocks. */
   readonly generators = new Set<AnyNode>();
-  /** The functions that have such a call in their parameters. They must be lowered. */
+  /** The functions with a blocking call in a default parameter. Their parameters must be moved into the body. */
   readonly parameters = new Set<AnyNode>();
-  /** True if a class field may block, or is set after a constructor that may. The fields must then be lowered. */
+  /** True if a class field or a base constructor may block. Fields must then become assignments in the constructor. */
   hasBlockingFields = false;
   /** The built-in modules whose exports the script may replace. */
   readonly patchedModules = new Set<string>();
   /** The property names that the script assigns to. */
   readonly assignedNames = new Set<string>();
   hasEscaped = false;
-  /** The names that the script may have given to a function of its own. */
+  /** The property names under which the script may have stored one of its own functions. */
   readonly #ownNames = new Set<string>();
   readonly #reached = new Set<AnyNode | Binding>();
   readonly #pending: AnyNode[] = [];
@@ -100,7 +100,7 @@ export class Analysis {
   #seed(node: AnyNode): void {
     if (node.type === "MemberExpression" && BLOCKING_METHODS.has(nameOf(node) ?? "")) this.#reach(node);
     if (isDirectEval(node)) {
-      // The text can name any function, and is not compiled.
+      // Code passed to `eval` is not compiled by us, and can refer to any function.
       this.hasEscaped = true;
       this.calls.set(node, false);
     }
@@ -203,7 +203,7 @@ export class Analysis {
 
   #extend(subclass: ClassNode): void {
     this.hasBlockingFields ||= subclass.body.body.some((each) => each.type === "PropertyDefinition" && !each.static);
-    // A call of `super()` is a call of an unknown function.
+    // `super()` is not tracked, so the blocking constructor counts as escaped.
     this.hasEscaped = true;
     this.#reach(subclass);
   }
@@ -213,7 +213,7 @@ export class Analysis {
     const { owner, isInParameters } = ownerOf(call);
     const isField = owner.type === "PropertyDefinition" || owner.type === "StaticBlock";
     const isGenerator = isFunction(owner) && owner.generator;
-    // The body of a generator moves into a function of its own, which has no `super`.
+    // A generator that uses `super` cannot wait, because its body would move into a nested function.
     const hasSuper = isGenerator && this.#nodes.some((each) => each.type === "Super" && isWithin(each, owner));
     this.calls.set(call, !isField && !isInParameters && !hasSuper);
     if (hasSuper) return this.#isGuessing ? undefined : this.#refuseIn(call, "a generator that uses super");
@@ -230,7 +230,7 @@ export class Analysis {
     if (owner.type === "Program") return;
     const kind = "kind" in owner.parent ? owner.parent.kind : "";
     if (kind !== "get" && kind !== "set") return this.#reach(owner);
-    // Accessors are known by their name alone.
+    // Match uses of a getter or setter by property name alone, because the object's type is unknown.
     const name = nameOf(owner.parent);
     this.#members ??= Map.groupBy(
       this.#nodes.filter(({ type }) => type === "MemberExpression"),
@@ -263,7 +263,7 @@ export class Analysis {
     if (hasUnknownCallback || this.#isUnknown(node.callee)) this.#mayBlock(node);
   }
 
-  /** Tells whether the value may be a function that came by a way which is not followed. */
+  /** Returns true if the value may be a function whose origin the analysis does not track. */
   #isUnknown(node: AnyNode): boolean {
     if (isFunction(node) || isClass(node) || NEVER_FUNCTIONS.has(node.type)) return false;
     const builtIn = builtInOf(node);
@@ -298,7 +298,7 @@ function isWithin(node: AnyNode, outer: AnyNode): boolean {
 }
 
 export function builtInOf(node: AnyNode, depth = 0): BuiltIn | undefined {
-  // Variables can be defined by each other in a circle.
+  // Limit the depth, because variables can be defined in terms of each other.
   if (depth > 8) return undefined;
   switch (node.type) {
     case "Identifier": {
@@ -313,7 +313,7 @@ export function builtInOf(node: AnyNode, depth = 0): BuiltIn | undefined {
       return { module, name: name === "default" ? undefined : name };
     }
     case "CallExpression": {
-      // The bundler gives this name to `require`.
+      // esbuild renames `require` to `__require`.
       const isRequire = node.callee.type === "Identifier" && /^__require\d*$/.test(node.callee.name);
       const [specifier] = node.arguments;
       return isRequire && specifier?.type === "Literal"

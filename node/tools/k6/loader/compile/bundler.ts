@@ -23,7 +23,7 @@ const COMMON = {
   tsconfigRaw: {},
 } satisfies BuildOptions;
 
-/** The bundler writes these features in simpler ones, so that the rest of the compiler need not know them. */
+/** esbuild rewrites these features into simpler syntax, so that the rest of the compiler need not handle them. */
 const LOWERED = {
   "optional-chain": false,
   "async-generator": false,
@@ -32,10 +32,10 @@ const LOWERED = {
   decorators: false,
 };
 
-/** k6 takes `exports.default` of a CommonJS module as its default export, with or without this flag. */
+/** esbuild's test for `__esModule`. It is replaced, because k6 uses a CommonJS `exports.default` regardless. */
 const DEFAULT_EXPORT_TEST = "isNodeMode || !mod || !mod.__esModule ?";
 
-/** Without these features, the fields of a class are set by statements of its constructor, which can wait. */
+/** With these features off, esbuild turns class fields into statements in the constructor, which can wait. */
 const WITHOUT_FIELDS = Object.fromEntries(
   ["field", "private-field", "static-field", "private-static-field", "static-blocks"].map((name) => [
     `class-${name}`,
@@ -50,7 +50,7 @@ export async function bundle(entry: string, sources: Sources, lowersFields = fal
   try {
     return await bundleWith(imports, entry, lowersFields);
   } catch (error) {
-    // For `require("./" + name)` the bundler takes in every file that could be meant, and some may not be modules.
+    // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry without that.
     if (!imports.hasPatterns) throw error;
     return bundleWith(new Imports(entry, sources, true), entry, lowersFields);
   }
@@ -68,7 +68,7 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
     inject: imports.injected,
     treeShaking: false,
     ignoreAnnotations: true,
-    // The files of a ConfigMap are links into a hidden folder, whose name must not show in paths.
+    // A Kubernetes ConfigMap's files are symlinks into a hidden folder, whose name must not appear in paths.
     preserveSymlinks: true,
     sourcemap: "external",
     sourcesContent: false,

@@ -20,7 +20,7 @@ export interface CompileOptions {
   readonly text?: Uint8Array | undefined;
   /** Imports by an absolute path or a `file:` URL are looked up below this folder, as in an unpacked archive. */
   readonly root?: string | undefined;
-  /** The modules that the init code passed to `require` as computed names. Paths begin at the entry script's folder. */
+  /** The modules that the init code required by a computed name. Paths are relative to the entry script's folder. */
   readonly required?: readonly string[];
 }
 

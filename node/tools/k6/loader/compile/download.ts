@@ -5,10 +5,10 @@ import { proxiedSchemeOf } from "../../../../engine/base/proxy-choice.ts";
 import { trustSystem } from "../../../../engine/base/system-trust.ts";
 import { proxiesIn } from "../../plan/proxy-rules.ts";
 
-/** A larger limit lets a wrong URL take more memory and time before it is refused. */
+/** With a larger limit, a wrong URL would use more memory and time before it is refused. */
 export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
 
-/** A longer time lets a server that does not answer hold up the command for longer. */
+/** With a longer timeout, an unresponsive server would hold up the command for longer. */
 const TIMEOUT_MS = 30_000;
 
 export interface Download {

@@ -63,7 +63,7 @@ export class Edits {
     else this.#changed.update(start, end, text + lineBreaks);
   }
 
-  /** Returns the changed code with `head`, which has no line break, before it. Only a further pass needs the names. */
+  /** Returns the edited code, with the one-line `head` before it. Set `keepsNames` if another pass follows. */
   apply(head: string, keepsNames = false): { code: string; map: string } {
     const changed = this.#changed.prepend(head);
     for (const [line, segments] of decodedMappings(this.#map).entries())
@@ -82,7 +82,7 @@ export class Edits {
     this.#inserted.set(position, (this.#inserted.get(position) ?? 0) + text.length);
   }
 
-  /** Leads a segment on from the bundle to the user's file. Text that is inserted before a token counts as part of it. */
+  /** Maps a source map segment back to the user's file. Text inserted before a token counts as part of the token. */
   #traced([changedColumn, , line = 0, column = 0]: SourceMapSegment, keepsNames: boolean): SourceMapSegment {
     const start = Math.max(0, changedColumn - (this.#inserted.get(this.#lineStarts[line]! + column) ?? 0));
     const origin = traceSegment(this.#map, line, column);

@@ -1,17 +1,17 @@
-// Makes a bundle evaluate its modules in the order of the imports. The bundler evaluates a CommonJS module only when it
-// comes to the module that imports it, which is after that module's other imports.
+// Makes a bundle evaluate its modules in import order. On its own, esbuild evaluates a CommonJS module just before its
+// importer's body, and so after the importer's other imports.
 
 import type { Metafile } from "esbuild";
 
-/** Matches the start of a module that the bundler has wrapped in a function, with the names of both. */
+/** Matches the start of a module that esbuild wrapped in a function. Captures the function's and the file's name. */
 const WRAPPER = /^var ([\w$]+) = (?:\/\* @__PURE__ \*\/ )?__(?:commonJS|esm)\d*\(\{\n\s*("(?:[^"\\]|\\.)*")\(/gm;
 
-/** The calls go into the empty line before the comment that names a file, so the source map stays right. */
+/** Inserts calls of the wrapped modules, on the blank line before a file's comment so the source map stays valid. */
 export function inOrderOfImports(code: string, { inputs }: Metafile, entry: string): string {
   const wrappers = new Map([...code.matchAll(WRAPPER)].map(([, name, file]) => [JSON.parse(file!) as string, name!]));
   if (wrappers.size === 0 || wrappers.has(entry)) return code;
   const seen = new Set<string>();
-  /** These wrapped modules are due, and the bundler would evaluate them only at the start of their importer. */
+  /** Wrapped modules that should have run by now, but that esbuild would run only when their importer starts. */
   let due: { readonly name: string; readonly importer: string }[] = [];
   const visit = (file: string, importer: string): void => {
     if (seen.has(file)) return;

@@ -1,5 +1,5 @@
-// Keeps `if (__ITER === 0) logIn()` working for a VU that has moved. Such a VU has lost its variables, but its iteration
-// numbers go on, so a test for the first iteration is made relative to the first number that it got in its new thread.
+// Keeps `if (__ITER === 0) logIn()` working for a VU that moves to another thread. The VU loses its variables but keeps
+// counting iterations, so the test is rewritten to compare with its first iteration in the new thread.
 
 import type { AnyNode } from "acorn";
 import { FIRST_IN_SCENARIO, FIRST_ITER } from "../../runtime/contract.ts";
@@ -25,14 +25,14 @@ function operandOf(node: AnyNode): AnyNode | undefined {
   return left.type === "Literal" ? right : left;
 }
 
-/** Returns the global that holds the first value of this iteration number, or undefined if the node is none. */
+/** If `node` is an iteration counter such as `__ITER`, returns the global that holds its first value in this thread. */
 function firstNumberOf(node: AnyNode): string | undefined {
   const values = node.type === "Identifier" ? node.binding?.values : undefined;
   const value = values?.length === 1 ? (values[0] ?? node) : node;
   if (isGlobal(value, "__ITER")) return FIRST_ITER;
   if (value.type !== "MemberExpression") return undefined;
   if (nameOf(value) === "iterationInScenario") return FIRST_IN_SCENARIO;
-  // The scenario has a field of this name too. The bundler adds digits to a name that several files import.
+  // Accept only `vu.iterationInInstance`, not the scenario's. esbuild may have renamed `vu` to `vu2` and so on.
   const owner = value.object.type === "Identifier" ? value.object.name : nameOf(value.object);
   return nameOf(value) === "iterationInInstance" && /^vu\d*$/.test(owner ?? "") ? FIRST_ITER : undefined;
 }

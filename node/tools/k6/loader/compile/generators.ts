@@ -1,7 +1,7 @@
-// Holds the code that lets a generator wait. The generator yields a marker where a call has blocked, and its `next`
-// then blocks in turn. The code is a part of the bundle, because agents of the previous release do not have it.
+// Helper code that lets a generator wait: it yields a marker when a call blocks, and its `next` then blocks too. The
+// code is put into the bundle, because agents of the previous release do not have it.
 
-/** Returns declarations without a line break. `$` is the VU's `Support`. */
+/** Returns the helpers' declarations on one line. `$` is the name of the VU's `Support` object. */
 export function generatorHelpers($: string): string {
   return `
     const ${$}marker = { line: 0 }, ${$}native = (function* () {})();

@@ -14,7 +14,7 @@ import { absenceOf, BUILT_IN_MODULES } from "../../runtime/modules.ts";
 import type { Download } from "./download.ts";
 import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
 
-/** More downloads let modules that import each other without end hold up the command for longer. */
+/** Limits the downloads, because remote modules could import further modules without end. */
 const MAX_DOWNLOADS = 500;
 
 const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
@@ -37,13 +37,13 @@ function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: str
 export class Imports implements Plugin {
   readonly name = "k6";
   readonly modules = new Set<string>();
-  /** The files that our own libraries import. All VUs share one instance of each, by its specifier. */
+  /** The files that our jslib replacements import, by specifier. All VUs share one instance of each. */
   readonly libraries = new Map<string, string>();
-  /** The content of the modules that are no files, by the path that stands for each. */
+  /** The contents of modules that do not exist on disk, keyed by a made-up path. */
   readonly texts = new Map<string, Uint8Array>();
   /** These modules are evaluated before the script. */
   readonly injected: string[] = [];
-  /** True if a file passes `require` a path of which only a part is written out. */
+  /** True if a file calls `require` with a partly computed path, such as `"./" + name`. */
   hasPatterns = false;
   readonly #sources: Sources;
   readonly #hidesPatterns: boolean;
@@ -58,7 +58,8 @@ export class Imports implements Plugin {
     this.#hidesPatterns = hidesPatterns;
     if (text !== undefined) this.texts.set(entry, text);
     if (required.length === 0) return;
-    // Inside `try`, a module that does not exist is an error only if the script does not catch it.
+    // The `try` stops esbuild from failing on a missing module. It then throws at run time, where a script can catch
+    // it.
     const loaders = required
       .map((name) => JSON.stringify(name))
       .map((name) => `${name}() { try { return require(${name}); } catch (error) { throw error; } }`);
@@ -78,9 +79,9 @@ export class Imports implements Plugin {
   async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     const { path, kind, namespace, resolveDir } = args;
     if (args.pluginData === this) return undefined;
-    // If a plugin gives the path, the bundler ignores the `type` in package.json. So the syntax decides, as in k6.
+    // Returning the path makes esbuild ignore `type` in package.json, so the syntax decides the format, as in k6.
     if (kind === "entry-point") return { path };
-    // The compiler refuses `import()` later, with its line.
+    // `import()` is refused later, when its line number is known.
     if (kind === "dynamic-import") return { external: true };
     if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
     if (namespace === "jslib") {
@@ -97,11 +98,11 @@ export class Imports implements Plugin {
     }
     if (namespace === "file" && !path.startsWith("node:")) {
       const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
-      // A package can replace a module by nothing with its `browser` field, which only the bundler can carry out.
+      // Leave it to esbuild if a package's `browser` field replaces the module with an empty one.
       if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
       if (path.startsWith(".") || isAbsolute(path)) return undefined;
     }
-    // Libraries require Node's modules in branches that k6 never takes, so such a call fails only if it is made.
+    // Let a `require` fail at run time instead: libraries require Node's modules in branches that never run in k6.
     if (kind === "require-call") return { external: true };
     if (isBuiltin(path)) {
       return problem("PLAN_INVALID", `"${path}" is a module of Node.js`, "Scripts have k6's modules only, as in k6.");
@@ -115,7 +116,7 @@ export class Imports implements Plugin {
       this.modules.add(path);
       return { external: true };
     }
-    // Whether the script may import a browser or an extension depends on the scenarios that run.
+    // Allow k6/browser and extensions for now. Whether they are an error depends on the scenarios that run.
     if (absenceOf(path) !== undefined) return { external: true };
     const hint = `A script can import ${BUILT_IN_MODULES.join(", ")}.`;
     return problem("PLAN_INVALID", `"${path}" is not a supported module`, hint);
@@ -160,7 +161,7 @@ function loaderOf(path: string): "js" | "ts" | "json" {
 
 async function loadFile(path: string, given: Uint8Array | undefined): Promise<OnLoadResult> {
   try {
-    // A character that cannot be decoded usually stands in a comment, and k6 accepts it there.
+    // Allow undecodable characters in comment lines, where they usually are and where k6 accepts them.
     const contents = decodeText(given ?? (await readFile(path)), (text) => !/^(?!\s*(\/[/*]|\*)).*\ufffd/m.test(text));
     // As in k6, a script from standard input may be TypeScript.
     return { contents, loader: given !== undefined && extname(path) === "" ? "ts" : loaderOf(path) };

@@ -1,4 +1,4 @@
-// The table of the libraries at jslib.k6.io that need no download, whatever version the URL names.
+// Lists the jslib.k6.io libraries that have a built-in replacement, which is used for any version in the URL.
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
@@ -24,12 +24,12 @@ export async function readJslib(library: string): Promise<string> {
 }
 
 /**
- * Returns the path of a file that a library imports. Such a file is loaded once for all VUs of a thread, to save
- * memory. It is not compiled, so it cannot import k6's modules or wait for a callback.
+ * Returns the path of a file that a jslib replacement imports. To save memory, the file is loaded once for all VUs of a
+ * thread. It skips our compiler, so it cannot import k6's modules or wait for a callback.
  */
 export function sharedFile(specifier: string): string {
   return fileURLToPath(new URL(specifier, FILES.url));
 }
 
-/** The classes of this file stand in for global names in shared files. */
+/** The module that provides the globals `Event` and `EventTarget` to the files in jslib/shared. */
 export const SHARED_GLOBALS = fileURLToPath(new URL("../jslib/shared/events.js", import.meta.url));

@@ -1,5 +1,5 @@
-// Turns the bundled module into the body of a function that each VU calls: imports, exports and global names all go
-// through the VU's `Support`, which is `$` in the code that is written here. `$g` is the VU's global object.
+// Turns the bundled module into the body of a function that each VU calls. Imports, exports and globals all go through
+// the VU's `Support` object. In the generated code, `$` is that object and `$g` is the VU's global object.
 
 import { posix } from "node:path";
 import type { AnyNode, Identifier } from "acorn";
@@ -18,17 +18,17 @@ export interface LinkingOptions extends ModuleOptions {
   readonly root: string;
   /** The file or URL that each top-level statement comes from. */
   readonly files: ReadonlyMap<AnyNode, string>;
-  /** True if VUs may make code from text. Otherwise the `Function` that all of them share is enough. */
+  /** True if VUs may call `eval` or `new Function`. Otherwise they can all share one `Function` constructor. */
   readonly vusMakeCode: boolean;
   readonly refuse: Refuse;
 }
 
 const quote = JSON.stringify;
 
-/** The compiled code itself waits and calls through these prototypes. */
+/** A script may not replace methods of these prototypes, because the generated code relies on them. */
 const NEEDED_UNCHANGED: readonly object[] = [Function.prototype, Promise.prototype];
 
-/** The sources of downloaded and built-in libraries begin with a scheme. */
+/** True for a local file. The names of downloaded and built-in libraries begin with a scheme. */
 const isLocal = (file: string): boolean => !/^\w+:/.test(file);
 
 export class LinkingRewriter {
@@ -36,13 +36,13 @@ export class LinkingRewriter {
   readonly #options: LinkingOptions;
   readonly #$: string;
   readonly #standardNames = new Set<string>();
-  /** The standard names that a VU may replace. They are read from its global object, like all other global names. */
+  /** Standard globals, such as `Math`, that the script may replace. They are read from the VU's global object. */
   readonly #replacedNames = new Set<string>();
   readonly #declarations = new Set<string>();
   readonly #modules: ModuleRewriter;
-  /** These assignments need the VU's own copy of a constructor, by its name in them. */
+  /** The constructor names in assignments such as `Date.now = …`. Each is replaced by the VU's own copy. */
   readonly #ownConstructors = new Set<AnyNode>();
-  /** The code that precedes the value of each assignment to a standard prototype. */
+  /** Maps the value in each assignment to a standard prototype to a guard call that runs before it. */
   readonly #guards = new Map<AnyNode, string>();
   readonly #listed = new Set<AnyNode>();
   readonly #usesOpen: boolean;
@@ -84,7 +84,7 @@ export class LinkingRewriter {
       this.#replacedNames.add(object.name);
       this.#ownConstructors.add(object);
     } else {
-      // A polyfill usually tests first whether it is needed, so the assignment fails only if it is reached.
+      // Fail at run time instead of now, because a polyfill usually skips its assignment when it is not needed.
       const isRefused = NEEDED_UNCHANGED.includes(sharedObjectAt(object)!) || dependsOnVu(parent.right, nodes);
       const replacing = `replacing(${quote(text(object).split(/\W/)[0])}, ${quote(nameOf(target))})`;
       this.#guards.set(parent.right, isRefused ? `refuseReplacing(${quote(text(target))})` : replacing);
@@ -100,17 +100,17 @@ export class LinkingRewriter {
     );
   }
 
-  /** Each VU defines the property again, which is possible only if it is configurable. */
+  /** Makes a `defineProperty` on a standard object configurable, because every VU defines the property again. */
   #defineStandard({ callee, arguments: [owner, , descriptor] }: Of<"CallExpression">, nodes: readonly AnyNode[]): void {
     if (nameOf(callee) !== "defineProperty" || !owner || !descriptor || !sharedObjectAt(owner)) return;
     this.#checkAddition(descriptor, nodes);
     this.#edits.wrap(descriptor, "{ ...", ", configurable: true }");
   }
 
-  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  /** Returns the code to put before and after the program. Call this only after all nodes are rewritten. */
   aroundProgram(): [string, string] {
     const $ = this.#$;
-    // A name that reaches the scope around the bundle is slow to look up, so each is looked up once.
+    // Pass the standard globals in as parameters, because looking them up outside the bundle is slow.
     const names = [...this.#standardNames].join();
     const globals = `const ${$}g = ${$}.globals(${this.#seesGlobalObject});`;
     return [`return ((${names}) => (${$}, ${$}r) => {${globals}${[...this.#declarations].join("")}`, `})(${names});`];
@@ -122,7 +122,7 @@ export class LinkingRewriter {
     if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
     if (this.#guards.has(node)) edits.wrap(node, `(${$}.${this.#guards.get(node)}, `, ")");
     if (this.#listed.has(node)) {
-      // Every agent has the method. The fallback stays because this text is part of the plan's hash.
+      // Every agent now has `listed`. The fallback stays because changing this text would change plans' hashes.
       this.#declarations.add(`const ${$}listed = ${$}.listed ?? ((value) => value);`);
       edits.wrap(node, `${$}listed((`, "))");
     }
@@ -176,7 +176,7 @@ export class LinkingRewriter {
       return isDirect ? `${DIRECT_EVAL_MARK}eval` : `${$}g.${name}`;
     }
     if (!this.#replacedNames.has(name)) {
-      // Strict code cannot declare this name.
+      // Strict code cannot have a parameter named `eval`, so call it indirectly.
       if (name === "eval") return "(0, eval)";
       if (name === "Function" && asksForGlobalObject(parent)) {
         this.#seesGlobalObject = true;
@@ -219,7 +219,7 @@ export class LinkingRewriter {
     this.#folder = folder;
   }
 
-  /** The bundler renames what clashes, but scripts use the names of classes and functions in tags and groups. */
+  /** Restores the `name` of a class or function that esbuild renamed, because scripts use it in tags and groups. */
   #restoreName(node: Of<"ClassDeclaration" | "ClassExpression" | "FunctionDeclaration">): void {
     const variable = node.parent.type === "VariableDeclarator" ? node.parent.id : undefined;
     // A class that refers to itself becomes `var Page = class _Page {}`.

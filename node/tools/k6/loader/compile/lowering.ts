@@ -1,5 +1,5 @@
-// Rewrites the places in which JavaScript cannot wait as plain statements and calls, which the compiler then treats like
-// the script's own: the default values of parameters, and the ways to consume a generator.
+// Rewrites syntax in which the compiled code cannot wait into plain statements and calls, which can. This covers
+// default parameters, and syntax that consumes a generator, such as `for of` and spread.
 
 import type { AnyNode } from "acorn";
 import type { Edits } from "./edits.ts";
@@ -9,7 +9,7 @@ import { endOfArrow, type FunctionNode, isGlobal, nameOf, type Of } from "./synt
 export function lowerParameters(edits: Edits, node: FunctionNode, $: string): void {
   const { params, body } = node;
   const names = params.map(({ type }, i) => `${type === "RestElement" ? "..." : ""}${$}p${i}`);
-  // The defaults keep the function's `length`.
+  // Keep a dummy default on each optional parameter, so that the function's `length` does not change.
   const declared = names.map((name, i) => (params[i]!.type === "AssignmentPattern" ? `${name} = void 0` : name));
   const arrow = node.type === "ArrowFunctionExpression" ? " =>" : "";
   edits.insert(params[0]!.start, `${declared.join()})${arrow} { var [`);
@@ -20,7 +20,7 @@ export function lowerParameters(edits: Edits, node: FunctionNode, $: string): vo
   edits.wrap({ start, end: node.end }, "", ");}");
 }
 
-/** Makes a node that consumes an iterator call `next` from code that can wait. */
+/** Rewrites syntax that consumes an iterator, so that `next` is called from code that can wait. */
 export function lowerIteration(edits: Edits, node: AnyNode, $: string): void {
   const collect = (items: AnyNode | null | undefined, max = "1 / 0"): void => {
     if (!items || /^(ArrayExpression|Literal|SpreadElement)$/.test(items.type)) return;

@@ -1,4 +1,4 @@
-// Writes the code by which a bundle gets k6's modules and the files that `require` names at run time.
+// Generates the code through which a bundle gets k6's modules, and the files that it requires at run time.
 
 import type { AnyNode } from "acorn";
 import { absenceOf, EXTENSIONS } from "../../runtime/modules.ts";
@@ -9,7 +9,7 @@ import { isCallee, type Of } from "./syntax.ts";
 export interface ModuleOptions {
   readonly prefix: string;
   readonly modules: readonly string[];
-  /** The variable that holds each library which all VUs share, by its specifier. */
+  /** Maps the specifier of each shared library to the name of the variable that holds it. */
   readonly libraries: ReadonlyMap<string, string>;
   readonly analysis: Analysis;
 }
@@ -20,10 +20,10 @@ export class ModuleRewriter {
   readonly #edits: Edits;
   readonly #options: ModuleOptions;
   readonly #declarations: Set<string>;
-  /** The expression for each named import that must follow the module's changes, by the name of its variable. */
+  /** For named imports from a module that the script patches: maps the local name to code that reads the export anew. */
   readonly #liveImports = new Map<string, string>();
 
-  /** The rewriter adds to `declarations` what must come before the script. */
+  /** Statements that must run before the script are added to `declarations`. */
   constructor(edits: Edits, statements: readonly AnyNode[], options: ModuleOptions, declarations: Set<string>) {
     this.#edits = edits;
     this.#options = options;
@@ -64,24 +64,24 @@ export class ModuleRewriter {
     return `((load) => (name) => ${this.#patchable()}(load(name)))(${plain})`;
   }
 
-  /** Returns what replaces the read of a variable, if anything. `folder` is that of a local file which contains it. */
+  /** Returns the code to replace a variable read, if any. `folder` is the containing file's folder, if it is local. */
   valueOf(node: Of<"Identifier">, folder: string | undefined): string | undefined {
     const { name, parent, binding } = node;
     const declaration = binding?.declarations[0];
     if (declaration === undefined || declaration === node) return undefined;
     if (declaration.parent.type === "ImportSpecifier") return this.#liveImports.get(name);
-    // The bundler gives this name to `require`, and has dealt with the calls whose argument is written out.
+    // esbuild renames `require` to `__require`, and has already bundled the calls with a literal argument.
     if (!/^__require\d*$/.test(name) || parent.type === "UnaryExpression") return undefined;
     const [specifier] = isCallee(node) && "arguments" in parent ? parent.arguments : [];
     if (specifier?.type === "Literal") {
       const isBrowser = absenceOf(String(specifier.value)) === "browser";
       return isBrowser ? `(() => ${this.#standIn(String(specifier.value))})` : undefined;
     }
-    // Libraries have such calls in branches that never run, so agents without `requireIn` must still load the bundle.
+    // `?.` lets older agents without `requireIn` load the bundle. Libraries often have such calls in dead code.
     return folder && `(${this.#options.prefix}.requireIn?.(${quote(folder)}, ${name}) ?? ${name})`;
   }
 
-  /** Declares the function that returns the one object of a module on which all patches are made and seen. */
+  /** Declares a helper that returns a module's single exports object, so that all importers see each patch. */
   #patchable(): string {
     const name = `${this.#options.prefix}patchable`;
     this.#declarations.add(
@@ -92,8 +92,8 @@ export class ModuleRewriter {
   }
 
   /**
-   * Returns an object that stands for every export of a module that agents lack. A call of the browser throws, as it
-   * does in k6 without the scenario's option. That of an extension does nothing, since no scenario needs its result.
+   * Returns a stub for a module that agents lack. Calling the k6/browser stub throws, as k6 does without a scenario's
+   * `browser` option. Calling an extension's stub does nothing, since no running scenario needs its result.
    */
   #standIn(specifier: string, absence = absenceOf(specifier)): string | undefined {
     if (absence === undefined) return undefined;

@@ -37,7 +37,7 @@ export class Reach {
     }
   }
 
-  /** `alongside` names further statements that count as reached with one. */
+  /** Returns the statements reachable from the exports that `isRun` accepts. `alongside` adds extra statements. */
   from(
     isRun: (name: string) => boolean,
     alongside: (statement: AnyNode) => readonly AnyNode[] = () => [],

@@ -1,4 +1,4 @@
-// Says what the code that agents run makes use of: code that is made from text, and extensions of k6.
+// Detects whether the code that agents run uses `eval` or `new Function`, or any extension of k6.
 
 import type { AnyNode } from "acorn";
 import { Reach, statementOf } from "./reach.ts";
@@ -7,10 +7,10 @@ import { makesCode, type Of, type Syntax } from "./syntax.ts";
 /** Returns true if a VU may call `eval` or `new Function`. VUs never run `handleSummary`. */
 export function vusMayMakeCode(syntax: Syntax, fileOf: (statement: AnyNode) => string | undefined): boolean {
   const { nodes, program } = syntax;
-  // Babel's runtime has such a call in a `catch`, for engines without `globalThis`.
+  // Ignore uses inside `catch`. Babel's runtime has one there as a fallback for engines without `globalThis`.
   const uses = nodes.filter((node) => makesCode(node) && !isInCatch(node));
   if (uses.length === 0) return false;
-  // A library connects its parts through objects, which names do not show, so it counts as a whole.
+  // Reaching any part of an imported file counts as reaching all of it, as links through objects are not tracked.
   const files = Map.groupBy(program.body as AnyNode[], fileOf);
   files.delete(fileOf(program.body.findLast((statement) => !statement.type.startsWith("Export"))!));
   const reached = new Reach(syntax).from(

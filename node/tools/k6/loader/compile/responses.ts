@@ -1,5 +1,5 @@
-// Guesses which values are responses. A script that copies or lists none then compiles to the same bundle as in earlier
-// releases, which agents need in order to recognise their own script during an upgrade.
+// Guesses which values are HTTP responses, so that only code that copies or lists a response is rewritten. Other
+// scripts compile as in earlier releases, which agents need in order to recognise their script during an upgrade.
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";
@@ -7,7 +7,7 @@ import { type Binding, isCallee, isFunction, nameOf, type Of } from "./syntax.ts
 
 const NAME_OF_RESPONSE = /^(r|res\d*|req(uest)?)$|(?<![a-z])res(p|ponse)?s?\d*$|[a-z]Res(p|ponse)?s?\d*$/;
 const FIELD_OF_RESPONSE = /^(status|status_text|timings|error_code|json|html)$/;
-/** Libraries give such names to the functions that copy or list their argument. */
+/** Typical names of library functions that copy or list the properties of their argument. */
 const NAME_OF_LISTING = /assign|clone|copy|defaults|entries|extend|keys|merge|omit|pairs|pickBy|values|^for(In|Own)/i;
 
 /** Tells whether the value comes straight from a call of k6/http. */
@@ -18,14 +18,14 @@ function isResponse(node: AnyNode | null | undefined): boolean {
   return node?.type === "CallExpression" && builtInOf(node.callee)?.module === "k6/http";
 }
 
-/** Returns the responses that a call passes to a function which, by its name, copies or lists them. */
+/** Returns a call's arguments that are responses, if the function's name suggests it copies or lists properties. */
 export function responsesListedBy({ callee, arguments: all }: Of<"CallExpression">): AnyNode[] {
   const named = callee.type === "CallExpression" ? callee.callee : callee;
   const name = named.type === "Identifier" ? named.name : nameOf(named);
   return NAME_OF_LISTING.test(name ?? "") ? all.filter(isResponse) : [];
 }
 
-/** Holds the calls of methods by the name of the method. */
+/** All method calls of the script, grouped by method name. */
 export type MethodCalls = ReadonlyMap<string | undefined, readonly Of<"CallExpression">[]>;
 
 export function methodCallsOf(nodes: readonly AnyNode[]): MethodCalls {
@@ -33,7 +33,7 @@ export function methodCallsOf(nodes: readonly AnyNode[]): MethodCalls {
   return Map.groupBy(calls as Of<"CallExpression">[], ({ callee }) => nameOf(callee));
 }
 
-/** Follows variables, arguments and the results of functions, and otherwise goes by names and by the fields read. */
+/** Guesses whether a value is a response, from data flow, variable names and the fields that are read from it. */
 export function mayBeResponse(
   node: AnyNode | null | undefined,
   calls: MethodCalls,
@@ -65,7 +65,7 @@ function resultsOf(body: AnyNode): (AnyNode | null | undefined)[] {
   return body.body.flatMap((statement) => (statement.type === "ReturnStatement" ? [statement.argument] : []));
 }
 
-/** Returns what the calls of a named function or of a method pass for one of its parameters. */
+/** Returns the arguments that callers pass for a parameter of a named function or a method. */
 function argumentsFor(parameter: AnyNode | undefined, calls: MethodCalls): (AnyNode | undefined)[] {
   const owner = parameter?.parent;
   if (owner === undefined || !isFunction(owner)) return [];
@@ -75,7 +75,7 @@ function argumentsFor(parameter: AnyNode | undefined, calls: MethodCalls): (AnyN
   const { parent: holder } = owner;
   const member = holder.type === "AssignmentExpression" ? holder.left : holder;
   const isMethod = /^(MemberExpression|MethodDefinition|Property|PropertyDefinition)$/.test(member.type);
-  // Any object may have a method of this name, so only what certainly is a response counts.
+  // Methods are matched by name only, so accept only arguments that are certainly responses.
   const ofMethod = (isMethod && calls.get(nameOf(member) ?? "")) || [];
   return [
     ...callees.map(({ parent }) => ("arguments" in parent ? parent.arguments[position] : undefined)),

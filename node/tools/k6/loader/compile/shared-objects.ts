@@ -1,5 +1,5 @@
-// Checks what a script assigns to the standard objects. Each VU of k6 has its own, but here all VUs of a thread and the
-// load engine share them, so a change by one VU must mean the same to all.
+// Checks a script's assignments to JavaScript's built-in objects. In k6 each VU has its own built-ins. Here all VUs of
+// a thread and the load engine share them, so a change by one VU must be valid for all.
 
 import type { AnyNode } from "acorn";
 import { STANDARD } from "../../runtime/program/realm.ts";
@@ -11,7 +11,7 @@ export const COPIED_NAMES: readonly string[] = ["JSON", "Math"];
 /** Libraries set these properties for their own purposes, and nothing else depends on them. */
 const HARMLESS = new Set(["prepareStackTrace", "stackTraceLimit"]);
 
-/** Returns the standard object or prototype that the node stands for. */
+/** Returns the built-in object or prototype that the node refers to, such as `Array.prototype`. */
 export function sharedObjectAt(node: AnyNode): object | undefined {
   if (node.type === "MemberExpression" && nameOf(node) === "prototype") {
     return (sharedObjectAt(node.object) as { prototype?: object } | undefined)?.prototype;
@@ -24,11 +24,11 @@ export function isCopied(node: AnyNode): boolean {
   return node.type === "Identifier" && COPIED_NAMES.includes(node.name);
 }
 
-/** Tells whether an assignment to this property would replace a part of JavaScript. */
+/** Returns true if assigning to this property would overwrite an existing built-in property. */
 export function replacesStandard(target: Of<"MemberExpression">): boolean {
   const [owner, name] = [sharedObjectAt(target.object), nameOf(target)];
   if (owner === undefined || name === undefined || isCopied(target.object) || HARMLESS.has(name)) return false;
-  // Every bundle with core-js wraps this method, in a way that changes nothing for other functions.
+  // Allow `Function.prototype.toString`: core-js always wraps it, in a way that is harmless for other functions.
   return Object.hasOwn(owner, name) && !(owner === Function.prototype && name === "toString");
 }
 

@@ -8,7 +8,7 @@ declare module "acorn" {
     parent: AnyNode;
   }
   interface Identifier {
-    /** It is null for a global name, and absent if the identifier is no variable, as a key or a label is not. */
+    /** The variable that this name refers to. Null for a global, and absent for a non-variable such as a key or label. */
     binding?: Binding | null;
   }
 }
@@ -20,7 +20,7 @@ export type ClassNode = Of<"ClassDeclaration" | "ClassExpression">;
 export interface Binding {
   readonly declarations: Identifier[];
   readonly reads: Identifier[];
-  /** The values that are assigned to the variable. Null stands for one that is not written out, such as an argument. */
+  /** The expressions assigned to the variable. Null marks an unknown value, such as a function's argument. */
   readonly values: (AnyNode | null)[];
 }
 
@@ -83,7 +83,7 @@ export function isTarget(node: AnyNode): boolean {
   }
 }
 
-/** Finds the arrow after the last parameter. The bundler keeps some comments, and they may contain one too. */
+/** Matches up to the `=>` after the last parameter. It skips comments, which may contain `=>` too. */
 const UP_TO_ARROW = /(?:\/\/.*|\/\*[^]*?\*\/|[^])*?=>/y;
 
 export function endOfArrow(code: string, arrow: FunctionNode): number {
@@ -98,7 +98,7 @@ export function asksForGlobalObject(call: AnyNode): boolean {
   return text?.type === "Literal" && RETURNS_THIS.test(String(text.value));
 }
 
-/** Tells whether the node is `eval` or `Function`, and is called as it is or through a variable. */
+/** Returns true if the node is `eval` or `Function`, and is called directly or through a variable. */
 export function makesCode(node: AnyNode): boolean {
   if (!isGlobal(node, "eval") && !isGlobal(node, "Function")) return false;
   const { parent } = node;
@@ -219,7 +219,7 @@ class Linker {
       node.binding = binding ?? null;
       if (binding === undefined) continue;
       if (isTarget(node)) binding.values.push(node.parent.type === "AssignmentExpression" ? node.parent.right : null);
-      // An assignment such as `a ||= b` also gives the old value.
+      // A compound assignment such as `a ||= b` also reads the variable.
       if (!isTarget(node) || ("operator" in node.parent && node.parent.operator !== "=")) binding.reads.push(node);
     }
   }

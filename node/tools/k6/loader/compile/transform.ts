@@ -52,7 +52,7 @@ function unusedPrefix(code: string, start: string): string {
   return prefix;
 }
 
-/** Lowered code may block in further places, so each step is analysed again. */
+/** Applies the rewrites of lowering.ts and analyses the result again, because it may block in new places. */
 function lowered(first: Analysed): Analysed {
   let [current, hasHelpers] = [first, false];
   for (;;) {
@@ -104,7 +104,7 @@ export function transform(bundled: BundledModule, analysed: Analysed): Transform
   };
 }
 
-/** The bundler names each file in a comment. The source map would lead further, to what that file was built from. */
+/** Finds each statement's file from esbuild's comments. The source map could point to a library's own sources. */
 function filesOf({ program }: Syntax, code: string): Map<AnyNode, string> {
   const files = new Map<AnyNode, string>();
   let [file, end] = ["", 0];
@@ -121,7 +121,7 @@ function errorAt(place: Place | undefined, code: ErrorCode, reason: string, hint
   return new LoadswarmError(code, `The script: ${reason}`, hint, cause);
 }
 
-/** The bundler lets some errors pass, such as what strict mode forbids in a CommonJS module. */
+/** Parses the bundle. esbuild misses some syntax errors, such as strict mode violations in a CommonJS module. */
 function parse(edits: Edits): Syntax {
   try {
     return parseScript(edits.code);

@@ -1,5 +1,5 @@
-// Rewrites functions and calls so that the script waits wherever k6 would block. In the code that it writes, `$` is the
-// VU's `Support`, `$r` the register `suspension`, and `$f` the `Frame` of the running function.
+// Rewrites functions and calls so that the script waits wherever k6 would block. In the generated code, `$` is the VU's
+// `Support`, `$r` is the runtime's `suspension` object, and `$f` is the running function's `Frame`.
 
 import type { AnyNode } from "acorn";
 import { ASYNC_MARK } from "../../runtime/contract.ts";
@@ -32,7 +32,7 @@ export class WaitingRewriter {
     this.#$ = prefix;
   }
 
-  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  /** Returns the code to put before and after the program. Call this only after all nodes are rewritten. */
   aroundProgram(program: AnyNode): [string, string] {
     const hasFrame = this.#hasTopLevelAwait || this.#analysis.functions.has(program);
     const [before, after] = hasFrame ? this.#frame(this.#hasTopLevelAwait, "", "") : ["", ""];
@@ -75,7 +75,7 @@ export class WaitingRewriter {
     if (this.#analysis.calls.get(node) !== true) edits.wrap(node, `(${$}.now(`, "))");
     else if (node.type === "YieldExpression") this.#delegation(node.argument!);
     else if (node.type === "AssignmentExpression" || node.type === "UpdateExpression") {
-      // The value of an assignment is not what the setter returned, so only the register shows that it blocked.
+      // An assignment does not yield the setter's return value, so check `$r.promise` to see if the setter blocked.
       edits.wrap(node, "([", `, ${$}r.promise && ${this.#waiting(node)}][0])`);
     } else edits.wrap(node, `((${$}t = `, `) === ${$}r.token ? ${this.#waiting(node)} : ${$}t)`);
     if (node.type === "NewExpression" && isGlobal(node.callee, "Promise")) {
@@ -84,9 +84,9 @@ export class WaitingRewriter {
     }
   }
 
-  /** The marker of an inner generator must reach the driver of the outer one. */
+  /** Rewrites `yield*` so that the inner generator's "blocked" marker is passed up to the outer generator. */
   #delegation(operand: AnyNode): void {
-    // The bundler passes the operand through this function of its own, for the sake of async generators.
+    // esbuild wraps the operand in its `__yieldStar` helper, which supports async generators.
     const callee = operand.type === "CallExpression" ? operand.callee : undefined;
     if (callee?.type === "Identifier" && callee.name.startsWith("__yieldStar"))
       this.#edits.replace(callee.start, callee.end, `${this.#$}undriven(${callee.name})`);
@@ -153,7 +153,7 @@ export class WaitingRewriter {
     edits.wrap({ start: endOfArrow(edits.code, node), end: node.end }, `{${before} return ${$}f.ret(`, `)${after}}`);
   }
 
-  /** Returns the code around a body. The shared names are parameters that the body declares again with `var`. */
+  /** Returns the code to wrap around a body. `sharedNames` are parameters that the body redeclares with `var`. */
   #frame(isAsync: boolean, sharedNames: string, self: string): [string, string] {
     const $ = this.#$;
     const done = isAsync ? ` finally { ${$}f.done() }` : "";
@@ -165,7 +165,7 @@ export class WaitingRewriter {
     ];
   }
 
-  /** A function's body may declare a function twice, but the `try` block that it moves into may not. */
+  /** Renames duplicate function declarations. They are legal in a function body, but not in the added `try` block. */
   #renameClashes(body: Of<"BlockStatement">): string {
     let assignments = "";
     for (const each of body.body) {

@@ -25,7 +25,7 @@ export interface OptionSources {
 
 export type Warn = (warning: string) => void;
 
-/** Is told each option with the name under which it was set, and returns false to leave it out. */
+/** Returns false to drop an option. `source` says where the option was set, for use in warnings. */
 type Filter = (name: string, source: string) => boolean;
 
 /** These are the experimental features of k6 2.3. */
@@ -36,7 +36,7 @@ export const FEATURES: Readonly<Record<string, string>> = {
   "async-metric-context": "keep groups and tags across await and in callbacks, and let group() take an async function",
 };
 
-/** A source that sets one of these options replaces all of them. */
+/** The options that define the load. Setting one in a higher-priority source discards all from lower ones. */
 const LOAD = ["duration", "iterations", "stages", "scenarios"];
 
 const readerOf = ({ type }: Option) => (type === undefined ? anything : READERS[type]);
@@ -72,7 +72,7 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
   if (k6 === undefined) return options;
-  // Agents then pass on more lines. They need not know the file.
+  // With a log file, agents forward more log lines. They need only this flag, not the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
   // Since k6 2.1, --vus alone gives each VU an iteration.
   const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);
@@ -95,7 +95,7 @@ function knownFeatures(names: readonly string[], warn: Warn): string[] {
   });
 }
 
-/** `prefix` stands before the name of an option in messages. */
+/** Reads the options of a script or a configuration file. `prefix` goes before option names in messages. */
 function fromObject(written: Readonly<Entries>, prefix: string, warn: Warn, keeps: Filter): Entries {
   let options: Entries;
   try {
@@ -128,7 +128,7 @@ function fromVariables(variables: OptionSources["variables"], keeps: Filter): En
 export function fromFlags(flags: Readonly<Entries>): Entries {
   const layer: Entries = {};
   for (const [name, option] of Object.entries(OPTIONS)) {
-    // The command reads these flags itself.
+    // Skip the flags that are not script options. The command reads those itself.
     if (option.type === undefined || option.commands === "run") continue;
     const value = option.flag === undefined ? null : (flags[option.flag] ?? null);
     if (value === null || value === false || (Array.isArray(value) && value.length === 0)) continue;

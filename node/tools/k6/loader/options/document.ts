@@ -1,4 +1,4 @@
-// Builds the plan document of a script from its options, and words the plan's diagnostics in terms of those options.
+// Builds a script's plan document from its options, and rewords the plan's diagnostics to refer to those options.
 
 import { createHash } from "node:crypto";
 import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
@@ -30,7 +30,7 @@ export interface ScriptDocument {
 /** The default matches k6. */
 const PHASE_TIMEOUT = "1m";
 
-/** Entries of the document that are undefined are meant to be left out. @throws OptionError */
+/** The document has undefined entries, which JSON.stringify is meant to drop. @throws OptionError */
 export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   const { name, env, options, functions, metrics } = parts;
   const files = new Map<string, BlobRef>();
@@ -61,7 +61,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
 }
 
-/** Agents ramp VUs as k6 does only if the document says so, because stored plans must keep their load. */
+/** Decides `rampsAsK6`. k6's way of ramping is opt-in, so that stored plans keep their load. */
 function hasRamp(scenarios: Entries): boolean {
   return Object.values(scenarios).some((scenario) => (scenario as Entries).executor === "ramping-vus");
 }
@@ -78,7 +78,7 @@ function unlessEmpty(entries: Entries): Entries | undefined {
   return Object.keys(entries).length === 0 ? undefined : entries;
 }
 
-/** These keys of the scenario that the shortcuts make have other names among the options. */
+/** Maps keys of the generated default scenario to the top-level options that they come from. */
 const SHORTCUTS: Readonly<Record<string, string>> = { maxDuration: "duration", startVUs: "vus" };
 
 /** Returns a diagnostic of the document as a sentence that begins with the option that it comes from. */

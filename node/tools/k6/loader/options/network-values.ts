@@ -19,7 +19,7 @@ export const addressRanges: Reader = (value, path) =>
     ? value
     : refuse(value, path, "addresses, ranges or CIDR blocks such as 10.0.0.1,10.0.0.5-10.0.0.9");
 
-/** Refuses the keys that `objectOf` would keep. */
+/** Like `objectOf`, but refuses unknown keys. */
 function strictObjectOf(fields: Readonly<Record<string, Reader>>): Reader {
   const read = objectOf(fields);
   return (value, path) => {

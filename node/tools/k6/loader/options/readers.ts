@@ -74,7 +74,7 @@ export const READERS: Readonly<Record<OptionType, Reader>> = {
   ciphers: cipherSuites,
 };
 
-/** Each turns the items of a variable or a flag into the value that a script would write. Other types have one item. */
+/** For list types: converts the items of a flag or variable to the value that a script would write. */
 export const FROM_ITEMS: Readonly<Partial<Record<OptionType, (items: readonly string[]) => unknown>>> = {
   stages: asStages,
   tags: asTags,

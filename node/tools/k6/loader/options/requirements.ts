@@ -15,7 +15,7 @@ interface Reservation {
   readonly vus: number;
 }
 
-/** `options` has the scenarios that its shortcuts stand for. */
+/** `options.scenarios` must be set, also if it is only implied by `vus` or `duration`. See `derivedOptions`. */
 export function requirementsOf(options: Readonly<Entries>): { totalDuration: string; maxVUs: number } {
   const scenarios = Object.values(options.scenarios as Record<string, Entries>).map((scenario) => {
     const startMs = msOf(scenario.startTime);

@@ -1,4 +1,4 @@
-// Derives the scenarios of a script's plan from its options, with k6's shortcuts and defaults.
+// Derives a plan's scenarios from a script's options, with k6's defaults and its shortcuts such as `duration`.
 
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { scenarioOfShortcuts } from "../../plan/options.ts";
@@ -60,7 +60,7 @@ function planned(name: string, given: Entries, functions: readonly string[], war
     const { maxVUs: _maxVUs, ...rest } = scenario;
     return { ...rest, executor: "constant-vus", exec };
   }
-  // k6 starts no more VUs than it has allocated, unless maxVUs allows that.
+  // Without `maxVUs`, k6 never starts more than `preAllocatedVUs`.
   const maxVUs = scenario.maxVUs ?? scenario.preAllocatedVUs;
   return { ...DEFAULTS[String(scenario.executor)], ...scenario, maxVUs, exec };
 }

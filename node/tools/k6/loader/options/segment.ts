@@ -1,23 +1,23 @@
-// Cuts a script's scenarios down to k6's execution segment, so that processes with different segments add up to the test.
+// Scales a script's scenarios down to a k6 execution segment, so that all segments together make up the whole test.
 
 import { sum } from "../../../../core/summary/sums.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
 import { type Entries, OptionError } from "./values.ts";
 
-/** The segments are laid out on this many places at most. Finding a share takes time in proportion to them. */
+/** The largest common denominator of the segments' fractions. Computing a share takes time proportional to it. */
 const MAX_PLACES = 1_000_000;
 
 const COUNTS = ["vus", "startVUs", "preAllocatedVUs", "maxVUs"];
 
 type Fraction = readonly [numerator: number, denominator: number];
 
-/** The lengths of all segments as whole numbers, and which of them is ours. */
+/** `lengths` are the relative sizes of all segments as integers, and `own` is the index of our segment. */
 interface Sequence {
   readonly lengths: readonly number[];
   readonly own: number;
 }
 
-/** `scenarios` are those of the plan. One that gets no VU is left out. @throws OptionError */
+/** Scales the plan's scenarios to the segment, and drops any that get no VU. @throws OptionError */
 export function inSegment(scenarios: Readonly<Record<string, Entries>>, options: Readonly<Entries>): Entries {
   const { executionSegment, executionSegmentSequence } = options as Record<string, string | undefined>;
   if (!executionSegment) return scenarios;
@@ -51,7 +51,7 @@ function scaled(scenario: Entries, sequence: Sequence): Entries {
   }
   const unit = readDuration(timeUnit);
   if (!String(executor).endsWith("arrival-rate") || !unit.ok) return result;
-  // Rates stay whole numbers if they grow by the segment's length while their unit of time grows by the whole length.
+  // To keep rates whole, multiply them by our segment's length and `timeUnit` by the total length.
   const divisor = sequence.lengths.reduce(greatestDivisor);
   const times = (rate: unknown): unknown =>
     typeof rate === "number" ? (rate * sequence.lengths[sequence.own]!) / divisor : rate;
@@ -66,7 +66,7 @@ function scaled(scenario: Entries, sequence: Sequence): Entries {
   };
 }
 
-/** Deals `count` items to the segments as k6 does: each goes to the longest segment that is not ahead of its share. */
+/** Distributes `count` items as k6 does: each goes to the longest segment that is not ahead of its share. */
 function sharesOf(count: number, { lengths }: Sequence): number[] {
   const places = sum(lengths);
   const order = lengths.map((_, i) => i).sort((a, b) => lengths[b]! - lengths[a]!);

@@ -4,7 +4,7 @@ import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { type Entries, OptionError } from "./values.ts";
 
 const SHORTCUTS = ["vus", "duration", "iterations", "stages"];
-/** A scenario that runs once keeps only these of its keys. */
+/** With --once, a scenario keeps only these keys. */
 const KEPT = ["exec", "env", "tags", "options"];
 
 export class Selection {
@@ -21,7 +21,7 @@ export class Selection {
     this.#warn = warn;
   }
 
-  /** A shortcut would replace the scenarios. The last layer is that of the flags. @throws OptionError */
+  /** Drops `SHORTCUTS`, which would replace the scenarios. The last layer holds the flags. @throws OptionError */
   withoutShortcuts(layers: readonly Entries[]): readonly Entries[] {
     if (this.#names === null && !this.#isOnce) return layers;
     const given = SHORTCUTS.find((name) => name in layers.at(-1)!)?.replace("stages", "stage");

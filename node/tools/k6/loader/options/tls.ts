@@ -15,13 +15,13 @@ interface ClientCertificate {
 export type AddFile = (name: string, content: string) => string;
 
 export interface ScriptTls {
-  /** The plan's `tls` has the first certificate. */
+  /** The plan's `tls` section. It holds the first certificate of `tlsAuth`. */
   readonly tls: Entries | undefined;
-  /** This option of our own gives the other certificates to the hosts that their `domains` name. */
+  /** All certificates with their `domains`, if there are several. This is loadswarm's option, not one of k6's. */
   readonly certificatesByHost: readonly Entries[] | undefined;
 }
 
-/** The certificates and their keys become files, because the API shows the text of a plan. @throws OptionError */
+/** Certificates and keys are stored as files, because the API exposes a plan's text. @throws OptionError */
 export function tlsOf(options: Readonly<Entries>, addFile: AddFile, warn: Warn): ScriptTls {
   const insecure = options.insecureSkipTLSVerify === true ? { insecure: true } : undefined;
   const all = ((options.tlsAuth ?? []) as readonly ClientCertificate[]).map(

@@ -40,7 +40,7 @@ export const boolean: Reader = (value, path) =>
 
 export const text: Reader = (value, path) => (typeof value === "object" ? refuse(value, path, "text") : String(value));
 
-/** A number without a unit is in milliseconds, also as text. */
+/** A number or a numeric string without a unit is in milliseconds. */
 export const duration: Reader = (value, path) => {
   const read = readDuration(typeof value === "string" ? inPlanNotation(value) : value);
   if (!read.ok) throw new OptionError(path, read.message);
@@ -74,7 +74,7 @@ export function mapOf(item: Reader): Reader {
     Object.fromEntries(entriesOf(value, path).map(([key, one]) => [key, item(one, [...path, key])]));
 }
 
-/** Unknown keys are kept as they are, for the caller or the plan's schema to name. */
+/** Matches keys case-insensitively. Unknown keys are kept, so that the caller or the plan's schema can report them. */
 export function objectOf(fields: Readonly<Record<string, Reader>>): Reader {
   const names = new Map(Object.keys(fields).map((name) => [name.toLowerCase(), name]));
   return (value, path) =>

@@ -12,12 +12,12 @@ Object.assign(config, {
   exitOnError: false,
 });
 
-/** The VU whose assertion was used last. The assertions that Chai makes on its own belong to that VU too. */
+/** Reports to the VU that used an assertion last. Assertions that Chai creates internally use it too. */
 let reporter;
 
 let depth = 0;
 
-/** Another VU can run between `expect(a)` and `.equal(b)` while `b` blocks, so each method switches back. */
+/** Restores `reporter` on each call, because another VU can run between `expect(a)` and `.equal(b)` if `b` blocks. */
 function switching(method) {
   return function (...args) {
     reporter = util.flag(this, "reporter") ?? reporter;
@@ -47,7 +47,7 @@ Assertion.prototype.assert = function (...args) {
   const [, positive, negative, expected] = args;
   const { negate, anonymize, message, object } = this.__flags;
   const wording = negate ? negative : positive;
-  // The name of a check must also suit an assertion that passes, and use the words of Chai 4, as jslib does.
+  // Drop "but" so the check's name also fits a pass, and use the wording of Chai 4, as jslib does.
   const neutral = String((typeof wording === "function" ? wording() : wording) ?? "")
     .replace("but ", "")
     .replace("an iterable", "an array");
@@ -71,7 +71,7 @@ Assertion.prototype.assert = function (...args) {
   throw new AssertionError(text, { actual, expected, operator: util.getOperator(this, args) });
 };
 
-// Chai 4 makes one assertion about the types here and later versions make three, which would count as more checks.
+// Make one type assertion, as Chai 4 does. Later versions make three, which would count as extra checks.
 for (const name of ["closeTo", "approximately"]) {
   Assertion.addMethod(name, function (expected, delta, message) {
     if (message) util.flag(this, "message", message);
@@ -98,7 +98,7 @@ Assertion.addMethod("validJsonBody", function () {
 
 /** Returns Chai for one VU. */
 export function chaiFor(own) {
-  // A plugin's method is shared too, and may call the `expect` of the VU that added it last.
+  // Claim `reporter` only in an outermost call. A plugin's shared method may call another VU's `expect`.
   const claim =
     (fn) =>
     (...args) => {

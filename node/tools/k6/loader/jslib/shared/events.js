@@ -1,4 +1,4 @@
-// Provides as much of the DOM's events as Chai needs to load. The bundler puts them in place of the global names.
+// Minimal `Event` and `EventTarget` classes, which Chai needs to load. The bundler injects them as globals.
 
 export class Event {
   type;

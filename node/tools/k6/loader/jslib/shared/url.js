@@ -1,3 +1,3 @@
-// Exports Node's classes for URLs, which only shared libraries find under their global names.
+// Exports Node's URL classes. Only files in jslib/shared can see them as globals.
 
 export const classes = { URL, URLSearchParams };
