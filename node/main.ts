@@ -6,14 +6,14 @@ import { enableCompileCache } from "node:module";
 /** The process exits this long after the command ends, so that a handle left open cannot hang a pipeline. */
 const LINGER_MS = 2000;
 
-/** These copy EXIT.internal and EXIT.interrupted, which must not be imported before the compile cache is enabled. */
+/** Copies of `EXIT.internal` and `EXIT.interrupted`, which must not be imported before the compile cache is enabled. */
 const INTERNAL = 1;
 const INTERRUPTED = 130;
 
 enableCompileCache();
 (await import("./common/own-modules.ts")).resolveOwnModulesDirectly();
-// A command outlives its stdout, because it may still have results to write to files. A closed pipe
-// (`loadswarm run … | head -1`) or a closed terminal is not even an error.
+// Keep running when stdout fails, because the command may still have results to write to files. A closed pipe
+// (`loadswarm run … | head -1`) or a closed terminal does not count as an error.
 let hasStdoutFailed = false;
 process.stderr.on("error", () => {});
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
@@ -22,8 +22,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   process.stderr.write(`loadswarm: cannot write to stdout: ${error.message}\n`);
   process.exitCode = INTERNAL;
 });
-// A parent that opened an IPC channel has started this process on its own behalf. The channel closes when the parent
-// dies, and nothing else would ever stop the load.
+// If a parent process started this one with an IPC channel, as the library does, stop when the channel closes. It
+// closes when the parent dies, and nothing else would stop the load.
 if (process.send !== undefined) {
   const stop = (): unknown => process.emit("SIGTERM", "SIGTERM") || process.exit(INTERRUPTED);
   if (process.connected) process.once("disconnect", stop);

@@ -69,14 +69,14 @@ import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
 /** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
 const START_LEAD_MS = 2000;
-/** Slow load threads delay the start up to this lead. With more, one stall of the publisher would keep users waiting. */
+/** The longest start delay when load threads load slowly. It keeps one stall of the publisher from holding users up. */
 const MAX_START_LEAD_MS = 10_000;
 /**
  * A solo agent starts a run this long after its publication, unless its load threads warm up first. The threads are
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;
-/** After a setup the load threads must first take its result. With less, a busy machine drops the first arrival. */
+/** Time for the load threads to receive the result of `setup`. With less, a busy machine drops the first arrival. */
 const LEAD_AFTER_SETUP_MS = 400;
 
 export type { RunView };
@@ -95,15 +95,15 @@ export interface MemberView {
   readonly id: MemberId;
   readonly name: string;
   readonly zone: string;
-  /** The state is "alive", "left" while the member leaves, or "unreachable" if this agent has not heard it lately. */
+  /** "alive", "left" while the member is leaving, or "unreachable" if this agent has not heard from it lately. */
   readonly state: string;
   readonly weight: number;
   readonly share: number;
   readonly api: string;
-  /** A member with a lower protocol level than this agent's is outdated, and cannot run every plan that this agent can. */
+  /** A member whose `protocolLevel` is below this agent's is `outdated`, and cannot run plans with newer features. */
   readonly protocolLevel: number;
   readonly outdated: boolean;
-  /** The member has been short of CPU in the last 10 s. It is absent otherwise. */
+  /** Set only if the member has been short of CPU in the last 10 s. */
   readonly shortOfCpu?: true;
 }
 
@@ -213,9 +213,9 @@ export class Agent {
     const operators = operatorsOf(config, log);
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
-      // A solo agent's only run is published next and starts immediately, so the load threads must be ready.
-      // For a script it needs a sandbox instead, whose failure to start is reported when the run is prepared.
-      // A test that runs in another program needs neither.
+      // A solo agent starts its only run immediately, so start the load threads now. A script needs a sandbox instead;
+      // if the sandbox fails to start, the error is reported later, when the run is prepared. A test that runs in an
+      // external program, such as Python, needs neither.
       if (config.allowScripts && Object.keys(config.programs).length === 0)
         solo.#engine.prepare("script").catch(() => {});
       else if (!config.allowScripts) await solo.#engine.prepare();
@@ -266,8 +266,8 @@ export class Agent {
   /**
    * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
    * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
-   * and a NoQuorumError if the run would be new and no quorum responds. `origins` are those that a script is known
-   * to use, for which it throws TARGET_REFUSED.
+   * and a NoQuorumError if the run would be new and no quorum responds. `origins` lists the origins that a script is
+   * known to send requests to. Throws TARGET_REFUSED if one of them is not allowed.
    */
   async publish(
     text: string,
@@ -295,11 +295,11 @@ export class Agent {
     const unready = hasNeeds ? await (await this.support()).preparations.beforePublishing(request) : [];
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
-    // Copying and loading have taken time, and the permit must still cover the whole run.
+    // Check the permit again: copying files and loading libraries took time, and it must still cover the whole run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
-    // Every permit names a separate run. Without an idempotency key, though, publishing a plan that is still active
-    // must return the existing run.
+    // Each permit normally creates a separate run. But if the request has no idempotency key and the same plan is still
+    // running, return the existing run.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
     const active = this.#shell.machine.runs.active(nowMs).find(isSame);
     if (active !== undefined) return { ok: true, run: active, created: false, warnings };
@@ -339,8 +339,8 @@ export class Agent {
   }
 
   /**
-   * Starts this agent's load threads and has them load a plan's libraries, or its first arrivals would be late. Returns
-   * the time that the other members should get for the same, which on a busy machine exceeds the usual lead.
+   * Starts this agent's load threads and loads the plan's libraries in them, so that the first iterations start on
+   * time. Returns how long the other members need to do the same. On a busy machine that exceeds `START_LEAD_MS`.
    */
   async #preload(plan: Plan): Promise<number> {
     const beforeMs = this.#clock.localMs();
@@ -349,7 +349,7 @@ export class Agent {
     return Math.min(MAX_START_LEAD_MS, othersMs);
   }
 
-  /** Stores a file for a plan that is published next. Throws PLAN_TOO_LARGE, or UNREACHABLE if there is no room. */
+  /** Stores a file for a plan that is about to be published. Throws PLAN_TOO_LARGE, or UNREACHABLE if there is no room. */
   async addBlob(bytes: Uint8Array): Promise<BlobRef> {
     return (await this.support()).store.add(bytes);
   }
@@ -386,8 +386,8 @@ export class Agent {
   }
 
   /**
-   * Resolves when this agent knows the run, or when it would have heard of it. Behind a load balancer, a request about a
-   * run can arrive before the run does.
+   * Waits until this agent knows the run, or until news of the run should have arrived. Behind a load balancer, a
+   * request about a run can reach an agent before the run's record does.
    */
   async untilKnown(run: string): Promise<void> {
     const { machine } = this.#shell;
@@ -414,7 +414,7 @@ export class Agent {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) return (await this.#stored(run)).summary;
     const summary = await this.#gather(run, tablesAtSeconds).catch(async (error: unknown) => {
-      // An agent can know a run of a lineage that has ended, without any of its results.
+      // Fall back to the history: an agent can know a run of an earlier swarm without having any of its results.
       const stored = await this.#history?.readOf(record);
       if (!stored) throw error;
       return stored.summary;
@@ -461,7 +461,7 @@ export class Agent {
     const isLive = reply.summary.state === "scheduled" || reply.summary.state === "running";
     if (reply.isFolded && !isLive) return this.#gather(run);
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
-    // The summary of a run that has ended must be the same on every agent, so it says nothing about this one.
+    // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
     return isLive && !this.hasQuorum() ? { ...summary, noQuorum: true } : summary;
   }
 
@@ -500,7 +500,7 @@ export class Agent {
     return { factor, fromMs: (await this.scale(run, factor, ramp)).fromMs };
   }
 
-  /** Returns the document of a run as it was published, or null if the agent has at most the masked one of its history. */
+  /** Returns a run's plan document as published, or null if the run is unknown or remains only in the history. */
   documentOf(run: string): string | null {
     return this.#shell.machine.runs.get(run)?.spec.document ?? null;
   }
@@ -522,7 +522,7 @@ export class Agent {
     );
   }
 
-  /** Resolves when this agent's part of a newly published run has ended, and its teardown too. */
+  /** Resolves when this agent's part of a newly published run has ended, including the run's teardown. */
   untilOver(run: string): Promise<void> {
     return this.#waiting.getOrInsert(run, Promise.withResolvers()).promise;
   }
@@ -544,17 +544,17 @@ export class Agent {
     }));
   }
 
-  /** Returns false while this agent does not hear a quorum of its swarm. An agent that is alone or joining has one. */
+  /** Returns false while this agent cannot reach a quorum of its swarm. Returns true if it is alone or still joining. */
   hasQuorum(): boolean {
     return this.#shell.machine.hasQuorum();
   }
 
-  /** Counts the active runs of a swarm that this agent cannot join, or does not join because it has runs of its own. */
+  /** Counts the active runs of another swarm, which this agent cannot join or does not join while it has active runs. */
   otherSwarmRuns(): number {
     return this.runs().filter(({ otherSwarm }) => otherSwarm).length;
   }
 
-  /** Returns the factor by which this agent stretches its timeouts because members are or just were short of CPU. */
+  /** Returns the factor by which this agent extends its timeouts while a member is, or recently was, short of CPU. */
   slowdown(): number {
     return this.#shell.slowdown().factor;
   }
@@ -575,7 +575,7 @@ export class Agent {
       .reverse();
   }
 
-  /** Returns `runs` with their verdicts, followed by stored runs until there are `limit` in all. */
+  /** Returns the result of `runs()` with verdicts added, followed by runs from the history, up to `limit` in total. */
   async runsWithHistory(limit: number): Promise<RunView[]> {
     return (await this.#loadHistory()).list(this.runs(), limit);
   }
@@ -628,7 +628,7 @@ export class Agent {
     };
   }
 
-  /** The result of a run's setup may still be on its way to this agent. */
+  /** Calls `action` once this agent has the result of the run's setup, which may still be downloading. */
   #whenComplete(run: string, action: () => void): void {
     if (this.#support?.preparations.has(run) === true) this.#support.setupResults.whenHeld(run, action);
     else action();
@@ -642,13 +642,13 @@ export class Agent {
   }
 
   /**
-   * Stops the load and ends the process, because a wrong load is worse than a restart. Ending the lease would not do, since
-   * a plan with `onMinority: hold` ignores it. The other members take over as they do after a crash.
+   * Stops the load and exits after a failed assertion, because sending the wrong load is worse than a restart. Ending
+   * the lease is not enough, since `onMinority: hold` ignores it. The other members take over as they do after a crash.
    */
   #broken(error: Error): void {
     this.log.error({ invariant: error.message }, "an assertion has failed, so this agent stops its load and exits");
     void this.#engine.close();
-    // No caller can catch this, and every command ends with exit code 1 on an uncaught exception.
+    // Throw on the next tick, where no caller can catch the error, so that the process exits with code 1.
     process.nextTick(() => {
       throw error;
     });
@@ -665,7 +665,7 @@ export class Agent {
     if (this.#support?.preparations.has(run) !== true) this.#waiting.get(run)?.resolve();
   }
 
-  /** A run whose setup failed is released without ever reaching the engine. */
+  /** Resolves `untilOver` for a run that is not in the engine, such as a run whose setup failed. */
   #released(run: string): void {
     if (!this.#isInEngine(run)) this.#waiting.get(run)?.resolve();
   }
@@ -719,7 +719,7 @@ export class Agent {
     for (const listener of this.#listeners) listener(event);
   }
 
-  /** Returns a warning if the members' load threads cannot hold the plan's VUs. A plan that waits for agents has none. */
+  /** Warns if the plan has more VUs than the members' load threads can hold, unless it still waits for `minAgents`. */
   #overVuLimit(plan: Plan): PlanDiagnostic[] {
     const members = this.members();
     if (members.length < plan.start.minAgents) return [];

@@ -29,10 +29,10 @@ export function createLog(level: string, agent: string, node = ""): Logger {
   }
   const base = node === "" ? { agent } : { agent, node };
   let logger: Logger | null = null;
-  // Loading pino takes 25 ms, so it waits for the first log line. A run without warnings never loads it.
+  // Load pino only for the first log line, because that takes 25 ms. A run without warnings never loads pino.
   const open = (): Logger => {
     const { pino } = createRequire(import.meta.url)("pino") as typeof import("pino");
-    // JSON leaves C1 and bidirectional controls as they are, and a log is often read on a terminal.
+    // JSON does not escape C1 and bidirectional control characters, which are unsafe when a log is read on a terminal.
     return (logger = pino({ level, base, hooks: { streamWrite: printableLines } }, destination(pino)));
   };
   const at = (name: keyof Logger): LogFn => {

@@ -18,7 +18,7 @@ export interface PublishRequest {
   readonly permit: string | null;
 }
 
-/** Derives an idempotency key from the plan, so that publishing it again finds the same run, even after its end. */
+/** Derives an idempotency key from the plan, so that publishing the plan again returns the same run, even if ended. */
 export function keyAtStart(document: string): string {
   return `at start: ${document}`;
 }
@@ -57,8 +57,8 @@ export function checkPublishRequest(
 }
 
 /**
- * Checks that a run may be scaled by `factor`. Throws USAGE, RUN_FIXED or KEY_MISSING. The last means that the factor
- * would exceed the rate that an operator signed.
+ * Checks that a run may be scaled by `factor`. Throws USAGE, RUN_FIXED, or KEY_MISSING if the factor would exceed the
+ * rate that an operator signed.
  */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
   if (!(factor >= 0 && factor <= MAX_FACTOR))

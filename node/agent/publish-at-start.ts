@@ -32,11 +32,11 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
 }
 
 /**
- * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first of them, so that 200
+ * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first member, so that 200
  * agents starting together do not send it 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged. If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
- * because exiting would hold up the very upgrade that the plan waits for.
+ * logged. If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps
+ * trying, because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "publish" | "log">,
@@ -48,7 +48,7 @@ export async function publishAtStart(
   let hasNamedZones = false;
   const shouldPublish = () => {
     const members = agent.members();
-    // An outdated agent cannot have started with a plan that it does not know.
+    // Skip agents that are too old for the plan: they cannot have been started with it, so they will not publish it.
     const first = members.find((member) => !isTooOld(member));
     if (members.length < plan.start.minAgents || first?.id !== agent.member) return false;
     const zones = members.map(({ zone }) => zone);

@@ -48,7 +48,7 @@ export class QuorumWarning {
       runStateAt(record, this.#clock.nowMs()) !== "running"
     )
       return;
-    // An agent that is still waiting to join has no lease either, which is no reason to warn.
+    // Do not warn on an agent that is still waiting to join, where having no lease is normal.
     if (!machine.memberShares().some(({ member, share }) => member.id === machine.self && share > 0)) return;
     this.#isRaised = true;
     this.#log.warn({ run }, NO_MAJORITY);

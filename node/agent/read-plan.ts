@@ -5,8 +5,8 @@ import { LoadswarmError } from "../common/errors.ts";
 import { type ParsedPlan, parseCanonical, parsePlan } from "../plan/parse.ts";
 
 /**
- * The thread returns the canonical document, which the main thread parses faster than it could receive the plan
- * object. The warnings come with it, because their positions refer to the original text.
+ * The worker thread returns the canonical document, because parsing that is faster than receiving the plan object. The
+ * thread also returns the warnings, because their line and column numbers refer to the original text.
  */
 export type FromPlanThread = Extract<ParsedPlan, { ok: false }> | Omit<Extract<ParsedPlan, { ok: true }>, "plan">;
 

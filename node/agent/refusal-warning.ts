@@ -1,19 +1,19 @@
-// Logs a warning when this agent's allow-list refuses a target of a run that another agent accepted. The summary names
-// the agent, and its log is where an operator looks next.
+// Logs a warning when this agent's allow-list refuses a target of a run that another agent accepted. The run's summary
+// names the refusing agent, so an operator will look in this agent's log next.
 
 import type { Snapshot } from "../metrics/results.ts";
 import type { Logger } from "./log.ts";
 
 export class RefusalWarning {
   readonly #log: Pick<Logger, "warn">;
-  /** This holds the positions of the targets that have been logged, for each run that has not ended. */
+  /** For each active run, the indexes in `plan.targets` of the refused targets that have already been logged. */
   readonly #logged = new Map<string, Set<number>>();
 
   constructor(log: Pick<Logger, "warn">) {
     this.#log = log;
   }
 
-  /** Logs each refusal in one of this agent's own snapshots once. `targets` are those of the run's plan. */
+  /** Logs each refused target in this agent's snapshot, once per run. `targets` is the plan's list of targets. */
   check({ run, done, totals }: Snapshot, targets: readonly string[]): void {
     for (const { target: position } of totals.refusals ?? []) {
       const logged = this.#logged.get(run) ?? new Set();

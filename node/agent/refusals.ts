@@ -16,7 +16,7 @@ export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run 
 /** A message names at most this many agents or features, so that it stays readable in a swarm of thousands. */
 const MAX_NAMED = 10;
 
-/** Creates the error for a plan whose `features` the agents with these names do not know. */
+/** Creates the error for a plan that uses `features` which the agents in `names` are too old for. */
 export function needsUpgrade(features: readonly string[], names: readonly string[]): PlanDiagnostic {
   const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
   const upgrade = `upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents)`;

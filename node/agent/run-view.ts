@@ -5,16 +5,16 @@ import type { Summary } from "../core/summary-type.ts";
 import type { Outcome } from "../summary/outcome.ts";
 
 export interface RunView {
-  /** A stored run whose id a later run has taken is listed as `ID~TIME`. */
+  /** The run's id. A stored run is listed as `ID~TIME` if a later run has reused its id. */
   readonly run: string;
   readonly plan: string;
   readonly state: RunState;
   readonly startsAt: string | null;
   /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
-  /** This is present while the run is active in a swarm that this agent is no part of. */
+  /** Set while the run is active in a swarm that this agent does not belong to. */
   readonly otherSwarm?: true;
-  /** These six are present once the final summary is known. `p95` is that of the request duration, in milliseconds. */
+  /** The next six fields are set once the final summary is known. `p95` refers to the request duration in milliseconds. */
   readonly verdict?: Summary["verdict"];
   readonly outcome?: Outcome;
   readonly durationSeconds?: number;
@@ -23,6 +23,6 @@ export interface RunView {
   readonly p95?: number;
   /** This is present if the run is on an agent's disk. */
   readonly stored?: true;
-  /** This is present if the run is only on disks, so that it has a summary and a plan but no logs. */
+  /** Set if the run exists only in the history on disk. It then has a summary and a plan, but no logs. */
   readonly archived?: true;
 }

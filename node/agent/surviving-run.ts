@@ -1,11 +1,11 @@
-// Finds the run that remains when two commands publish one plan at two agents at the same moment.
+// Finds the run that survives when two commands publish the same plan at two agents at the same moment.
 
 import type { RunRecord } from "../core/records.ts";
 import type { Runs } from "../core/runs/runs.ts";
 
 /**
- * Each command has its own key, so each agent creates a run, and the swarm withdraws one of the two. Its client must
- * follow the other. `askMembers` is a round trip to all members, after which this agent knows of a rival run.
+ * The two commands have different idempotency keys, so two runs are created and the swarm withdraws one. The client of
+ * the withdrawn run must follow the survivor. `askMembers` queries all members, so this agent learns of both runs.
  */
 export async function survivingRun(
   published: { readonly run: RunRecord; readonly created: boolean },

@@ -1,4 +1,4 @@
-// Finds the hosts of a plan that this agent's guard refuses, so that a run which could not send is never started.
+// Finds the hosts in a plan that this agent may not send load to, so that the run is refused before it starts.
 
 import { isIP } from "node:net";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
@@ -9,7 +9,7 @@ import { RequestError } from "../engine/base/outcome.ts";
 import { proxyAddressFor } from "../engine/base/proxy-choice.ts";
 import type { Plan } from "../plan/types.ts";
 
-/** A name server gets this long. With more, a silent one would delay every start. Each connection is checked anyway. */
+/** The DNS timeout is short so that a silent name server cannot delay every start. Connections are checked anyway. */
 const LOOKUP_TIMEOUT_MS = 1000;
 
 const ADVICE =
@@ -18,7 +18,7 @@ const ADVICE =
 
 /**
  * Returns an error for each refused host of the plan. A name that does not resolve is left to fail in the run.
- * @throws LoadswarmError TARGET_REFUSED for one of the `origins`, which a script is known to use and its plan lacks
+ * @throws LoadswarmError TARGET_REFUSED if one of `origins`, a script's known targets, is refused
  */
 export async function refusedTargets(
   plan: Plan,
@@ -26,7 +26,7 @@ export async function refusedTargets(
   guard: TargetGuard,
   zone: string,
 ): Promise<PlanDiagnostic[]> {
-  // A name may have other addresses in other zones, so an agent that will send nothing cannot judge it.
+  // Resolve names only if this agent's zone takes part in the run: a name may have other addresses in other zones.
   const checksNames = plan.zones === undefined || plan.zones.some(({ name }) => name === zone);
   const refusalsOf = async (targets: readonly string[]): Promise<string[]> => {
     const all = targets.flatMap((target) => {

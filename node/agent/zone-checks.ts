@@ -1,4 +1,4 @@
-// Tells the publisher of a plan where its zones do not fit the swarm's.
+// Builds the errors and warnings for a plan whose zones do not match the zones of the swarm's agents.
 
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { StripeWalk } from "../plan/schedule/stripe.ts";
@@ -27,7 +27,7 @@ export function zoneWarnings(plan: Plan, members: Members): PlanDiagnostic[] {
   return [...waiting, ...withoutVus(plan), ...ofThresholds(plan, members)].map(diagnostic);
 }
 
-/** A VU and a connection are never divided, so a light zone may get none of a few. */
+/** Warns about zones whose weight is too small to get a single VU or connection of a scenario. */
 function withoutVus(plan: Plan): string[] {
   return plan.scenarios.flatMap(({ name, executor }) => {
     const [count = 0, noun] =
@@ -38,7 +38,7 @@ function withoutVus(plan: Plan): string[] {
   });
 }
 
-/** Code may set a tag `zone` of its own while it runs, so its thresholds cannot be refused. */
+/** Warns about thresholds on a zone that sends no load. It is no error, because a script may set a `zone` tag itself. */
 function ofThresholds(plan: Plan, members: Members): string[] {
   const zones = members.map(({ zone }) => zone);
   if (zones.every((zone) => zone === "")) return [];

@@ -14,7 +14,7 @@ const PARAMS = {
   properties: { sha256: { type: "string", pattern: "^[0-9a-f]{64}$", description: "The SHA-256 of the body" } },
 } as const;
 
-/** `server` must be a scope of its own, because no body is parsed in it. */
+/** Registers the upload route. `server` must be a separate Fastify scope, because this removes its body parsers. */
 export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", (_request, _body, done) => done(null));
@@ -39,7 +39,7 @@ export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
   );
 }
 
-/** Resolves to whether the body had the expected hash. */
+/** Streams the body into `draft`, and resolves to whether the body had the expected hash. */
 export async function receive(body: Readable, draft: Draft): Promise<boolean> {
   const paused = setTimeout(() => body.destroy(), MAX_PAUSE_MS);
   try {

@@ -9,8 +9,8 @@ import { printableLines } from "../common/printable.ts";
 const MAX_STREAMS = 64;
 const KEEPALIVE_MS = 15_000;
 /**
- * Each client may have this many bytes buffered. A lower limit would disconnect healthy clients when a view of
- * thousands of members writes all its events at once. A higher one would let stalled clients use more memory.
+ * Each client may have this many bytes buffered. A lower limit would disconnect healthy clients when a swarm of
+ * thousands of members emits many events at once. A higher limit would let stalled clients use more memory.
  */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
@@ -25,7 +25,7 @@ export function eventRoutes(server: FastifyInstance, agent: () => Agent): void {
     streams++;
     reply.hijack();
     const stream = reply.raw;
-    // Without the last header, an nginx in front of the agent would hold the events back.
+    // `x-accel-buffering` stops an nginx in front of the agent from buffering the events.
     stream.writeHead(200, {
       "content-type": "text/event-stream",
       "cache-control": "no-store",

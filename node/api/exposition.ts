@@ -18,7 +18,7 @@ interface Value {
  */
 export const MAX_SCRAPED_SERIES = 3000;
 
-/** Returns a function that renders readings. It remembers which series it has admitted, so that no counter falls. */
+/** Returns a function that renders readings. It keeps exposing the same series, so that no counter ever decreases. */
 export function createExposition(): (readings: readonly Reading[]) => Promise<{ type: string; text: string }> {
   const cardinality = new Cardinality(MAX_SCRAPED_SERIES);
   const weightOf = ({ meter }: Reading): number => (meter.type === "histogram" ? CLASSIC_SERIES : 1);

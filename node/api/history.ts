@@ -1,4 +1,4 @@
-// Defines the API routes that list the runs of the swarm and of its history, and that return the plan of one.
+// Defines the API routes that list current and stored runs, and that return the plan of a run.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";

@@ -7,8 +7,8 @@ export interface HitsParameters {
   readonly hits_per_sec: number;
   readonly duration_sec: number;
   /**
-   * Clients state here how many pods should share the test. It is only echoed, because all agents of the swarm share
-   * every run and the rate is their total.
+   * The number of pods that the client wants to use. It is only echoed in the response, because all agents share every
+   * run and `hits_per_sec` is their total.
    */
   readonly workers: number;
 }
@@ -32,8 +32,8 @@ export function hitsPlan(
 ): { plan: string; parameters: HitsParameters } {
   const url = requireTargetUrl(targetUrl, "/tests");
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
-  // This makes every plan unique, so that identical requests start separate runs even in the same millisecond.
-  // Requests with one idempotency key must have one plan, though, or the second would be refused.
+  // The `x-test` header makes each plan unique, so identical requests start separate runs even in one millisecond. With
+  // an idempotency key it is derived from the key, because reusing a key with another plan is refused.
   const test =
     key === null ? `${new Date().toISOString()} ${randomUUID()}` : createHash("sha256").update(key).digest("hex");
   const headers = { "x-test": test };

@@ -1,4 +1,4 @@
-// Defines the routes by which a command exchanges messages with the processes of its run, one agent at a time.
+// Defines the routes by which a CLI command exchanges messages with its run's child processes, one agent at a time.
 
 import { type IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -54,10 +54,10 @@ export function messagesRoutes(server: FastifyInstance, agent: () => Agent): voi
   });
 }
 
-/** Passes the requests for a stream through the usual checks and routes, and returns their sockets that are open. */
+/** Sends HTTP upgrade requests through Fastify's usual checks and routes. Returns the set of their open sockets. */
 function routeUpgrades(server: FastifyInstance): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
-  // Clients that offer another protocol, such as h2c, must get the usual response.
+  // Upgrade only to `PUSH_PROTOCOL`. Clients that offer another protocol, such as h2c, get a normal response.
   const shouldUpgradeCallback = ({ method, headers }: IncomingMessage): boolean =>
     method === "POST" && headers.upgrade === PUSH_PROTOCOL && headers["content-length"] === "0";
   Object.assign(server.server, { shouldUpgradeCallback }).on("upgrade", (request: IncomingMessage, socket: Socket) => {

@@ -106,7 +106,7 @@ const UPLOAD = {
   }),
 };
 
-/** The document of an agent with tokens has these fields. */
+/** These fields are added to the OpenAPI document if the agent requires tokens. */
 export const NEEDS_TOKEN = {
   components: { securitySchemes: { token: { type: "http", scheme: "bearer" } as const } },
   security: [{ token: [] }],

@@ -1,4 +1,4 @@
-// Serves the HTML pages: the one that loads the console, and a report for each run.
+// Serves the HTML pages: the page that loads the console, and a report for each run.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
@@ -25,7 +25,7 @@ const REPORT_QUERY = {
   properties: { samples: { type: "string", enum: ["yes", "no"], description: "With no, failures have no samples" } },
 } as const;
 
-/** The console may load only its own files, may not be framed, and cannot turn a text into markup or code. */
+/** Security headers: the console may load only its own files, be in no frame, and turn no string into HTML or code. */
 const CONSOLE_HEADERS = {
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; " +
@@ -46,7 +46,7 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.get("/", { schema: { summary } }, async ({ headers }, reply) => {
     reply.header("vary", "accept");
     if (!headers.accept?.includes("text/html")) return reply.type("text/plain; charset=utf-8").send(frontText(agent()));
-    // The browser asks for the assets next, and gets the error then if there is one.
+    // Start bundling the assets now. If that fails, the browser gets the error when it requests them.
     assets().catch(() => {});
     return reply.type(HTML).headers(CONSOLE_HEADERS).send(consolePage(agent()));
   });

@@ -29,7 +29,7 @@ const PUBLISH_HEADERS = {
   },
 } as const;
 
-/** These refusals say what to do. A response with a hint keeps the command from advising other settings for the agents. */
+/** These errors already say what to do. They are sent with a hint, so that the CLI does not add its generic advice. */
 const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS];
 const NOTHING_STARTED = { hint: "Nothing was started." };
 
@@ -125,7 +125,7 @@ function againRoute(server: FastifyInstance, agent: () => Agent): void {
       const { run } = request.params;
       const document = agent().documentOf(run);
       if (document === null) {
-        // This throws if the history does not know the run either.
+        // Called only to throw RUN_UNKNOWN if the run is not in the history either.
         await agent().plan(run);
         const message = `"${run}" is only in the history, which keeps neither its credentials nor its files`;
         throw new LoadswarmError("RUN_FIXED", message, "start it from its source again");
@@ -152,7 +152,7 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
   );
 }
 
-/** Registers the routes that return what the code of a run has put out. */
+/** Registers the routes that return a run's log lines and the result of its setup. */
 function outputRoutes(server: FastifyInstance, agent: () => Agent): void {
   const after = { type: "number", minimum: 0, default: 0, description: "The `next` of the previous response" };
   const summary = "Get the lines that a run's script has logged in the whole swarm";
@@ -165,7 +165,7 @@ function outputRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run/setup",
     { schema: { summary: setup, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
-    // Parsing a large result would stall the agent.
+    // Insert the JSON text unparsed, because parsing a large result would stall the agent.
     async ({ params }, reply) => reply.type("application/json").send(`{"data":${await agent().setupData(params.run)}}`),
   );
 }

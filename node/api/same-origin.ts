@@ -1,13 +1,13 @@
-// Decides whether a request may use the API. Listening on loopback keeps other machines out, but not the web pages in
-// a local browser, which include those of development servers and of the system under test.
+// Decides whether a request may use the API. Listening on loopback keeps other machines out, but not web pages in a
+// local browser, such as pages from a development server or from the system under test.
 
 import type { IncomingHttpHeaders } from "node:http";
 import { isLoopback } from "../agent/config/config.ts";
 
 /**
- * Returns false if a browser sent the request for a page of another origin. Programs send none of the headers that
- * show this. The agent's origin is taken from Host and not from its own port, because a forwarded port may differ.
- * `isOwnName` tells the names beyond loopback under which the agent is reached.
+ * Returns false if a browser sent the request for a page of another origin. Non-browser clients send none of the
+ * headers checked here. The agent's origin comes from the Host header, because a forwarded port may differ from the
+ * bound port. `isOwnName` says whether a non-loopback host name belongs to the agent.
  */
 export function isAllowedRequest(
   method: string,
@@ -15,15 +15,15 @@ export function isAllowedRequest(
   isOwnName: (name: string) => boolean = () => false,
 ): boolean {
   const { host, origin, referer } = headers;
-  // With DNS rebinding, a page has the same origin as the agent, and only the name in Host gives it away.
+  // Block DNS rebinding: the attacker's page then has the agent's origin, and only the Host header reveals it.
   if (host !== undefined && !isOwnHost(host, isOwnName)) return false;
   if (origin !== undefined && !isUrlOf(host, origin)) return false;
   const isRead = method === "GET" || method === "HEAD";
-  // A link to one of the agent's pages changes nothing, and the page that holds the link cannot read the response.
+  // Allow links to the agent's pages: following a link changes nothing, and the linking page cannot read the response.
   if (isRead && headers["sec-fetch-mode"] === "navigate" && headers["sec-fetch-dest"] === "document") return true;
   const site = headers["sec-fetch-site"];
   if (site !== undefined) return site === "same-origin" || site === "none";
-  // Old browsers post a form without Origin and Sec-Fetch-Site.
+  // Fall back to Referer, because old browsers post forms without Origin and Sec-Fetch-Site.
   return isRead || referer === undefined || isUrlOf(host, referer);
 }
 
@@ -32,7 +32,7 @@ function isOwnHost(host: string, isOwnName: (name: string) => boolean): boolean 
   return url !== null && (isOwnName(url.hostname) || isLoopback(url.hostname.replace(/^\[(.*)\]$/, "$1")));
 }
 
-/** Returns true if the URL has the name and port of a Host header, which omits the default port of its scheme. */
+/** Returns true if the URL in `text` has the same name and port as the Host header, which may omit a default port. */
 function isUrlOf(host: string | undefined, text: string): boolean {
   const url = URL.parse(text);
   if (host === undefined || url === null || !/^https?:$/.test(url.protocol)) return false;

@@ -43,8 +43,8 @@ type ApiConfig = Pick<CheckedConfig, "targetUrl" | "guard" | "apiAccess" | "logL
 const BODY_LIMIT_BYTES = 2 * MAX_PLAN_BYTES;
 
 /**
- * Checking our own schemas against the meta-schema, optimising their validators and loading a serialiser that no route
- * uses would take a tenth of an agent's start.
+ * Fastify options that cut a tenth of an agent's start-up time: do not validate our schemas against the meta-schema, do
+ * not optimise their validators, and do not load a serialiser that no route uses.
  */
 const QUICK_START = {
   ajv: { customOptions: { meta: false, validateSchema: false, code: { optimize: false } } },
@@ -69,7 +69,7 @@ export async function serveApi(
   locustForm?: LocustFormHandler,
 ): Promise<{ server: FastifyInstance; url: string }> {
   const { targetUrl, guard, apiAccess, logLevel, name, node } = config;
-  // The audit log must not depend on how much else is logged.
+  // The audit log uses level `info` whatever the agent's log level is, unless logging is silenced entirely.
   const log = createLog(logLevel === "silent" ? "silent" : "info", name, node);
   const certificate = apiAccess.tls === null ? null : await readCertificate(apiAccess.tls);
   const server = newServer(certificate);
@@ -118,7 +118,7 @@ export async function serveApi(
   return { server, url: originOf(server, certificate === null ? "http" : "https") };
 }
 
-/** Makes every request pass the check of its token, if the agent has tokens, and the check of its origin. */
+/** Adds a hook that checks each request's token, if the agent has tokens, and then its origin. */
 async function restrictAccess(
   server: FastifyInstance,
   { apiAccess }: ApiConfig,
@@ -127,7 +127,7 @@ async function restrictAccess(
   const { tokenFile, tls, hosts } = apiAccess;
   const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
   if (authentication !== null) addAudit(server, authentication, log);
-  // With TLS and tokens any name is safe. Over plain HTTP, an unknown name means that the ingress was bypassed.
+  // With TLS and tokens, any host name is safe. Over plain HTTP, an unknown name means that the ingress was bypassed.
   const isOwnName = (name: string) => hosts.includes(name) || (tls !== null && authentication !== null);
   const others = hosts.length === 0 ? "by a loopback address" : "by a name that --api-host lists";
   server.addHook("onRequest", async (request, reply) => {
@@ -157,7 +157,7 @@ function newServer(certificate: Certificate | null = null): FastifyInstance {
     const { status, body } = errorResponse(error);
     void reply.code(status).send(body);
   });
-  // JSON.stringify leaves C1 and bidirectional controls as they are, and curl would pass them to a terminal.
+  // Escape C1 and bidirectional control characters, which JSON.stringify keeps and curl would print to a terminal.
   server.addHook("onSend", async (_request, reply, body) => {
     const isJson = typeof body === "string" && String(reply.getHeader("content-type")).startsWith("application/json");
     return isJson ? printableLines(body) : body;
@@ -190,7 +190,7 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
   try {
     await server.listen({ host: at.host, port: at.port });
   } catch (cause) {
-    // The manifests listen on `::` for both families, also on nodes whose kernel has no IPv6.
+    // Fall back to IPv4: the Kubernetes manifests listen on `::`, even on nodes whose kernel has no IPv6.
     if (at.host === "::" && (cause as { code?: string }).code === "EAFNOSUPPORT")
       return listen(server, { ...at, host: "0.0.0.0" }, what, flag);
     const hint = `choose another address with ${flag} HOST:PORT; port 0 picks a free port`;

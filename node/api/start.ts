@@ -55,7 +55,7 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   }
 }
 
-/** An API that listens on all interfaces is advertised under the machine's name, since 0.0.0.0 leads nowhere. */
+/** Replaces a wildcard address in the API URL with the host name, because other machines cannot connect to 0.0.0.0. */
 function advertised(apiUrl: string | null): string {
   return apiUrl?.replace(/\/\/(0\.0\.0\.0|\[::\]):/, () => `//${hostname()}:`) ?? "";
 }

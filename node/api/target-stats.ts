@@ -1,4 +1,4 @@
-// Serves `GET /stats`, which relays the target's own count of its hits to the clients of `POST /tests`.
+// Serves `GET /stats`, which relays the target's own hit count to clients that use `POST /tests`.
 
 import { once } from "node:events";
 import { get as httpGet, type IncomingMessage } from "node:http";
@@ -41,15 +41,15 @@ function statsUrl(target: URL): URL {
 }
 
 /**
- * Returns the body of a 200 response. Only JSON is relayed, because a page from the target would have the agent's
- * origin and could command it.
+ * Returns the body of a 200 response. Only JSON is relayed, because an HTML page from the target would run with the
+ * agent's origin and could call the agent's API.
  */
 async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Promise<string> {
   const refusal = guard.refusalOfHost(url.hostname);
   if (refusal !== null) throw refusal;
   const get = url.protocol === "https:" ? (await import("node:https")).get : httpGet;
   const request = get(url, { agent: false, lookup: guard.lookup, signal, headers: { accept: "application/json" } });
-  // An error after the response has begun also ends the response's stream, where it is handled.
+  // Ignore late errors here. An error after the response has begun also ends the body stream, and is handled there.
   request.on("error", () => {});
   try {
     const [response] = (await once(request, "response", { signal })) as [IncomingMessage];
@@ -64,18 +64,18 @@ async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Pro
   }
 }
 
-/** Returns the text itself, because serialising it again would round large integers. */
+/** Checks that the text is JSON. Returns the original text, because serialising it again would round large integers. */
 function checkedJson(text: string): string {
   try {
     JSON.parse(text);
-    // In valid JSON these can only be white space, and the API would otherwise escape them as control characters.
+    // In valid JSON, CR and tab can only be white space. Replace them, or the API would escape them as controls.
     return text.replace(/[\r\t]/g, " ");
   } catch (cause) {
     throw new Error("the body is not JSON", { cause });
   }
 }
 
-/** If a name has several addresses and none accepts, the error has no message of its own. */
+/** Describes an error. If all addresses of a host refuse the connection, the `AggregateError` has no message itself. */
 function reasonOf(cause: unknown): string {
   if (cause instanceof AggregateError) return cause.errors.map(reasonOf).join("; ");
   return cause instanceof Error ? cause.message : String(cause);

@@ -1,4 +1,4 @@
-// The console's entry point in the browser. It draws the frame of the page and the view that the address names.
+// The console's entry point in the browser. It renders the page layout and the view that the URL selects.
 
 import "uplot/dist/uPlot.min.css";
 import "./style.css";
@@ -23,7 +23,7 @@ function Console(): VNode {
   const [isDark, toggleTheme] = useTheme();
   const { value: status, error } = usePoll<Status>("status", 2000);
   const main = useRef<HTMLElement>(null);
-  // A view replaces the link or button that led to it, so the keyboard needs a new place to go on from.
+  // Move the keyboard focus to the new view, because the link or button that had the focus is gone.
   const place = route[0] === "new" ? "new" : route.slice(0, 2).join("/");
   useEffect(() => {
     if (document.activeElement === document.body && status !== null) main.current!.focus({ preventScroll: true });
@@ -80,7 +80,7 @@ function Health({ status, isConnected }: { status: Status; isConnected: boolean 
 function Disconnected({ error, status }: { error: ApiError; status: Status | null }): VNode {
   if (error.status === 401)
     return <Notice tone="bad">The token is no longer valid. Reload the page, and give a token as the password.</Notice>;
-  // Members name their own addresses, so nothing but a web address may become a link.
+  // Link only to HTTP URLs, because each member reports its own address and could send anything.
   const others = (status?.others ?? []).filter(({ api }) => /^https?:\/\//.test(api));
   return (
     <Notice tone="bad">

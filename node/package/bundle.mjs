@@ -18,7 +18,7 @@ import { build } from "esbuild";
 const PACKAGE = fileURLToPath(new URL("../../", import.meta.url));
 const IN_BUNDLE = fileURLToPath(new URL("in-bundle.mjs", import.meta.url));
 
-/** A process or thread starts with one of these files, or a sandbox imports it as its job. */
+/** Each of these files starts a process or thread, or is a job that a sandbox imports. Each gets its own bundle. */
 export const ENTRY_POINTS = [
   "node/main.ts",
   "node/agent/plan-thread.ts",
@@ -46,7 +46,7 @@ const TOOL_PARTS = {
   "node/engine/threads/thread.mjs": /\/runtime\.ts$/,
 };
 
-/** Most runs load these packages, and none of them reads files of its own. The others stay where npm put them. */
+/** Most runs load these packages, and none reads its own files at run time. All other packages stay in node_modules. */
 const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-string", "valibot", "yaml"]);
 
 /**
@@ -56,8 +56,8 @@ const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-s
 const MODULES_WITH_HOT_CONSTANTS = new Set(["node/engine/session/json-scanner.ts"]);
 
 /**
- * libp2p has hundreds of modules, and loading them one by one takes a third of an agent's start. They get a bundle of
- * their own, which the other commands need not read.
+ * libp2p has hundreds of modules, and loading them one by one takes a third of an agent's start-up time. They go into a
+ * separate bundle, so that commands that do not use libp2p need not read them.
  */
 const LIBP2P_PACKAGES = /^(libp2p$|@libp2p\/|@multiformats\/|datastore-core\/)/;
 const LIBP2P_BUNDLE = "libp2p.cjs";
@@ -85,7 +85,7 @@ const inPackage = (file) => relative(PACKAGE, file).replaceAll(sep, "/");
 const bundleOf = (entryPoint) => `${entryPoint.replace(/^node\/|\.\w+$/g, "").replaceAll("/", "-")}.mjs`;
 
 /**
- * Rewrites what a module says about its own place. Every line keeps its number.
+ * Rewrites a module's uses of `import.meta` to work inside a bundle, without changing line numbers.
  * @param {string} file
  */
 function relocated(file) {
@@ -98,7 +98,7 @@ function relocated(file) {
   };
   return (
     readFileSync(file, "utf8")
-      // esbuild follows only the global `require`.
+      // Remove `createRequire`, because esbuild bundles only calls of the global `require`.
       .replace("const require = createRequire(import.meta.url);", "")
       .replaceAll("createRequire(import.meta.url)(", "require(")
       .replaceAll(/new URL\("([^"]+\.(?:ts|mjs))", import\.meta\.url\)/g, toBundle)
@@ -110,7 +110,7 @@ function relocated(file) {
 }
 
 /**
- * Moves what follows a module's imports into a function, where constants stay constants. Every line keeps its number.
+ * Wraps a module's body in a function, where esbuild keeps `const` as it is. Line numbers do not change.
  * @param {string} code
  */
 function enclosed(code) {
@@ -146,7 +146,7 @@ const toolParts = (parts) => ({
 const program = {
   name: "program",
   setup(bundler) {
-    // A bundle has no imports of its own to speed up, and the hook would slow down those of packages.
+    // Disable the resolve hook: a bundle has no source imports to speed up, and the hook would slow package imports.
     bundler.onLoad({ filter: /own-modules\.ts$/ }, () => ({
       contents: "export function resolveOwnModulesDirectly() {}",
     }));
@@ -159,21 +159,21 @@ const program = {
       if (kind === "entry-point" || pluginData !== undefined) return null;
       if (isBuiltin(path)) return { path, namespace: kind === "import-statement" ? "builtin" : "required" };
       if (BUNDLED_PACKAGES.has(path) || !isOwn(importer)) return null;
-      // `require` cannot find a package that names its files only for `import`, but it can load the file.
+      // Resolve the package here: `require` can load an ESM-only package's file, but cannot find it by name.
       const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
       if (found.errors.length > 0) throw new Error(`the package ${path} is missing`);
       if (LIBP2P_PACKAGES.test(path)) return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "libp2p" };
-      // The bundler would take a path that ends in `.mjs` for an ES module, but what stands in for it is CommonJS.
+      // Append `STAND_IN`, or esbuild would treat the CommonJS stub of an `.mjs` file as an ES module.
       return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "required" };
     });
-    // An import statement would move to the top of the bundle, where it would load what most runs never use.
+    // Use `require`: an import would be hoisted to the top of the bundle and load code that most runs never use.
     bundler.onLoad({ filter: /^/, namespace: "required" }, ({ path }) => ({
       contents: `module.exports = bundledRequire(${JSON.stringify(path.replace(STAND_IN, ""))});`,
     }));
     bundler.onLoad({ filter: /^/, namespace: "libp2p" }, ({ path }) => ({
       contents: `module.exports = bundledSibling("${LIBP2P_BUNDLE}")[${JSON.stringify(path.replace(STAND_IN, ""))}]();`,
     }));
-    // Each name becomes a variable, which is quicker to create and to read than the getter that esbuild would use.
+    // Copy each export of a built-in module to a variable, which is faster to create and read than esbuild's getters.
     bundler.onLoad({ filter: /^/, namespace: "builtin" }, ({ path }) => {
       const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter((name) => /^\w+$/.test(name));
       const reads = names.map((name) => `const _${name} = /* @__PURE__ */ Reflect.get(all, "${name}");`);
@@ -279,7 +279,7 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
 }
 
 /**
- * esbuild leaves other characters in regular expressions, and one of them doubles the memory that V8 keeps for the text.
+ * Escapes the non-ASCII characters that esbuild leaves in regular expressions. One of them doubles the source's memory.
  * @param {string} code
  */
 function inAscii(code) {

@@ -32,7 +32,7 @@ export function temporaryCacheFolder() {
 }
 
 /**
- * Creates a folder whole or not at all. Several commands may do so at the same time, and the first to finish wins.
+ * Creates and fills a folder atomically. Several commands may do so at the same time, and the first to finish wins.
  * @param {string} folder
  * @param {(temporary: string) => void | Promise<void>} fill
  */

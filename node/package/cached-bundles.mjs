@@ -1,14 +1,14 @@
 // Keeps the bundles of an installed package in the cache, and makes new ones when they are stale or damaged.
 //
-// A build step is no alternative: npm cannot install a git URL globally if the package has any script for installing or
-// packing.
+// Bundling at install time is impossible: npm cannot install a git URL globally if the package has any script
+// for installing or packing.
 // @ts-check
 
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryCacheFolder } from "./cache.mjs";
 
-/** This file lists the bundles and everything that went into them. It is written last, so it marks a whole folder. */
+/** This file lists the bundles and all their inputs. It is written last, so its presence means the folder is complete. */
 const RECORD = "files.json";
 /** Outdated bundles are kept this long after they were made, because a command may still be making or running them. */
 const KEEP_MS = 24 * 3600 * 1000;
@@ -23,7 +23,7 @@ export async function cachedBundles(root, cache, node) {
   try {
     return await bundlesIn(cache, root, node);
   } catch (error) {
-    // The cache may be full, or a part of it may belong to another user.
+    // On a file system error, use the temporary folder: the cache may be full or partly owned by another user.
     if (/** @type {NodeJS.ErrnoException} */ (error).syscall === undefined) throw error;
     return bundlesIn(temporaryCacheFolder(), root, node);
   }
@@ -51,7 +51,7 @@ async function bundlesIn(cache, root, node) {
 }
 
 /**
- * Notices an upgrade, a changed source, a dependency that npm has moved, and a bundle that was changed or removed.
+ * Returns false after an upgrade, or if a source, a dependency or a bundle has changed, moved or been removed.
  * @param {string} folder
  */
 function isCurrent(folder) {

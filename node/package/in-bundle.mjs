@@ -23,7 +23,7 @@ const PLACE = new RegExp(`${RegExp.escape(bundledUrl)}:(\\d+):\\d+`, "g");
 /** @type {{ sources: string[], files: number[], lines: number[] } | undefined} */
 let table;
 
-/** A script may throw for every request, so each place is looked up once. @type {Map<string, string>} */
+/** A script may throw for every request, so source positions are cached. @type {Map<string, string>} */
 const places = new Map();
 
 /** @type {(place: string, line: string) => string} */
@@ -36,11 +36,11 @@ function inSources(place, line) {
     const source = sources[files[Number(line) - 1]];
     return source === undefined ? place : `${bundledSourceUrl(source)}:${lines[Number(line) - 1]}`;
   } catch {
-    // An error here would hide the one that is being reported.
+    // Keep the position in the bundle, because throwing here would hide the error that is being reported.
     return place;
   }
 }
 
-// Node's own support for source maps would read them at every start. V8 calls this only when a stack is read.
+// Map stack traces here, which runs only when a stack is read. Node's source map support would slow every start.
 const format = Error.prepareStackTrace;
 Error.prepareStackTrace = (error, calls) => format(error, calls).replace(PLACE, knownInSources);

@@ -10,12 +10,12 @@ export type Source = string | URL | Readonly<Record<string, unknown>>;
 /** A duration is text such as "30s", or a number of milliseconds. */
 export type Duration = string | number;
 
-/** Each option is the flag of the same name, in camel case. */
+/** Each option corresponds to the command-line flag of the same name, written in camel case. */
 export interface SourceOptions {
   readonly target?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly tags?: Readonly<Record<string, string>>;
-  /** Maps a zone of the agents to its weight. */
+  /** Maps each zone's name to its weight, which sets that zone's share of the load. */
   readonly zones?: Readonly<Record<string, number>>;
   readonly rate?: number;
   readonly vus?: number;
@@ -25,7 +25,7 @@ export interface SourceOptions {
   readonly proxy?: string;
   /** Any other flags, as the command line takes them. */
   readonly args?: readonly string[];
-  /** Relative paths start from this folder. The default is that of the process. */
+  /** Relative paths start from this folder. The default is the current working directory. */
   readonly cwd?: string;
   /** Receives each warning and each line that a script logs. By default they go to stderr. */
   readonly onMessage?: (line: string) => void;
@@ -37,7 +37,7 @@ export interface FollowOptions extends SourceOptions {
   readonly html?: string;
   readonly junit?: string;
   readonly markdown?: string;
-  /** Each is a file that `--json` wrote, the id of a run in the swarm, or "last". */
+  /** The runs to compare with. Each is a file that `--json` wrote, the id of a run in the swarm, or "last". */
   readonly baseline?: string | readonly string[];
   readonly maxWorse?: number;
 }
@@ -65,7 +65,7 @@ export interface PublishOptions extends FollowOptions {
 /** `line` and `column` start at 1. Both are 1 if the place is not known. */
 export interface Diagnostic {
   readonly severity: "error" | "warning";
-  /** The file may be one that the source imports. */
+  /** The file that has the problem, which may be a file that the source imports. */
   readonly file?: string;
   readonly hint?: string;
   readonly path: string;
@@ -83,12 +83,12 @@ export type Validation =
       readonly name: string;
       readonly targets: readonly string[];
       readonly durationMs: number;
-      /** The number is null if it depends on how fast the target responds. */
+      /** The planned number of iterations, or null if that depends on how fast the target responds. */
       readonly iterations: number | null;
       readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
     };
 
-/** The promises reject with this error if there is no summary of a run that has ended. */
+/** The functions reject with this error when they have no result, such as the summary of a finished run. */
 export class LoadswarmError extends Error {
   /** The code with which the command line exits in this case. */
   readonly exitCode: number;

@@ -13,7 +13,7 @@ import { program } from "./program.mjs";
 /** @import { PublishOptions, RunOptions, Source, Summary, Validation } from "./library.d.mts" */
 /** @typedef {RunOptions & PublishOptions} Options */
 
-/** The command line exits with these codes if it has no summary of a run that has ended. */
+/** These exit codes mean that the command line has no final summary to return. */
 const WITHOUT_RESULT = [1, 104, 112];
 const INVALID = 104;
 
@@ -69,7 +69,7 @@ async function follow(command, source, options) {
 }
 
 /**
- * Runs a command to its end. The error describes the outcome, and the caller decides whether it is one.
+ * Runs a command to its end. Always returns an error with the exit code; the caller decides whether to throw it.
  * @type {(command: string[], source: Source, options: Options) => Promise<{ stdout: string, error: LoadswarmError }>}
  */
 async function execute(command, source, options) {
@@ -83,7 +83,7 @@ async function execute(command, source, options) {
     LOADSWARM_LIBRARY: "1",
     ...(token === undefined ? {} : { LOADSWARM_TOKEN: token }),
   };
-  // Closing the IPC channel stops the run on every platform, and also happens if this process dies.
+  // Closing the IPC channel stops the run on every platform. The channel also closes if this process dies.
   const child = spawn(node, [main, ...argv], { cwd, env: variables, stdio: ["pipe", "pipe", "pipe", "ipc"] });
   const stop = () => child.connected && child.disconnect();
   signal?.addEventListener("abort", stop);
@@ -96,7 +96,7 @@ async function execute(command, source, options) {
   const lines = createInterface({ input: /** @type {NodeJS.ReadableStream} */ (messages) }).on("line", onMessage);
   /** @type {(emitter: NodeJS.EventEmitter | undefined, event: string) => Promise<number | null>} */
   const when = (emitter, event) => new Promise((resolve, reject) => emitter?.on(event, resolve).on("error", reject));
-  // A child whose channel was closed from this side never emits "close".
+  // Wait for each event separately, because a child never emits "close" after the parent has closed the IPC channel.
   const ends = [when(child, "exit"), when(child, "disconnect"), when(lines, "close"), when(output, "end")];
   const [code] = await Promise.all(ends).finally(() => signal?.removeEventListener("abort", stop));
   const message = failure || `loadswarm ended with ${code ?? child.signalCode}`;
@@ -112,7 +112,7 @@ function argumentOf(source) {
 }
 
 /**
- * The command line rejects an unknown option, with the nearest known one.
+ * Converts options to flags. Unknown options are left for the command line to reject, which suggests the nearest flag.
  * @param {Options} options
  */
 function flagsOf({ args = [], env = {}, tags = {}, zones, baseline = [], ...named }) {

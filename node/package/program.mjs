@@ -10,7 +10,7 @@ import { suitableNode } from "./runtime.mjs";
 const PACKAGE = fileURLToPath(new URL("../../", import.meta.url));
 
 /**
- * `note` hears of anything that takes a while. The promise rejects with a message of one line.
+ * `note` is called with a message before any slow step. The promise rejects with a one-line message.
  * @param {(text: string) => void} note
  * @returns {Promise<{ node: string, main: string, env: Record<string, string> }>}
  */

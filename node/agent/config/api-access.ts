@@ -1,4 +1,4 @@
-// Validates who may reach an agent's API. Beyond loopback it needs tokens, and TLS from the agent or from an ingress.
+// Validates who may reach an agent's API. An API beyond loopback needs tokens, and TLS from the agent or an ingress.
 
 import { invalidConfig } from "../../common/errors.ts";
 import type { HostPort } from "../../mesh/discovery.ts";
@@ -17,11 +17,11 @@ export interface ApiAccessConfig {
 export interface ApiAccess {
   readonly tokenFile: string | null;
   readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
-  /** The names are in lower case. */
+  /** The host names from `--api-host`, in lower case. */
   readonly hosts: readonly string[];
 }
 
-/** Checks that the options fit together. The API's server reads the files. Throws CONFIG_INVALID. */
+/** Checks that the options fit together, without reading the files that they name. Throws CONFIG_INVALID. */
 export function checkApiAccess(config: ApiAccessConfig, api: HostPort | null): ApiAccess {
   const { apiTokenFile: tokenFile = null, apiCert: certFile = null, apiKey: keyFile = null, apiHosts = [] } = config;
   if ((certFile === null) !== (keyFile === null))

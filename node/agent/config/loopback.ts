@@ -1,4 +1,4 @@
-// Tells loopback hosts from all others.
+// Checks whether a host is a loopback address.
 
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);

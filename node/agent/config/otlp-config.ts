@@ -2,16 +2,16 @@
 
 import { checkPushInterval, checkPushUrl } from "./push-target.ts";
 
-/** These are the OTLP settings as the user gave them. Without a URL, the standard variables are read. */
+/** The OTLP settings as the user gave them. Without a URL, the standard `OTEL_*` environment variables are read. */
 export interface OtlpConfig {
   readonly url: string | null;
   readonly intervalMs: number;
 }
 
 export interface CheckedOtlp {
-  /** This is null if the variables name a collector that cannot be used, and `warning` then says why. */
+  /** Null if the environment variables name a collector that cannot be used. `warning` then says why. */
   readonly url: string | null;
-  /** The flag's path may be a base path or a complete one, so this is tried if the appended one is unknown. */
+  /** The path of `--otlp-url` without `/v1/metrics` appended. It is tried if the collector does not know `url`. */
   readonly givenPath?: string;
   readonly warning?: string;
   readonly intervalMs: number;
@@ -30,8 +30,8 @@ const HINTS = {
 export const OTLP_DEFAULTS = { intervalMs: 5000 } as const;
 
 /**
- * Returns the validated OTLP settings, or null if the export is disabled. Throws CONFIG_INVALID for a flag. A variable
- * that cannot be used only gives a warning, because a cluster may set it in every pod for other programs.
+ * Returns the validated OTLP settings, or null if the export is disabled. An invalid flag throws CONFIG_INVALID. An
+ * invalid environment variable only gives a warning, because a cluster may set it in every pod for other programs.
  */
 export function checkOtlp(config: OtlpConfig | null, env: NodeJS.ProcessEnv = process.env): CheckedOtlp | null {
   if (config === null) return null;

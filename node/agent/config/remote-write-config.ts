@@ -31,9 +31,9 @@ export interface RemoteWriteConfig {
   readonly trendStats?: string;
   /** Samples that the receiver has not accepted are kept for this long. */
   readonly maxAgeMs: number;
-  /** The cloud whose identity authorizes pushes is `sigv4` or `azure`. */
+  /** `sigv4` (AWS) or `azure`: the cloud identity with which pushes are authorized. */
   readonly auth?: string | null;
-  /** With `sigv4`, this is a second role to assume. */
+  /** The ARN of an AWS role to assume before pushing. It requires `sigv4`. */
   readonly role?: string | null;
   readonly user: string | null;
   readonly passwordFile: string | null;
@@ -52,12 +52,12 @@ export interface CheckedRemoteWrite {
   readonly protocol: Protocol | "auto";
   readonly histograms: HistogramMode;
   readonly names: "loadswarm" | "k6" | "both";
-  /** With k6's names, each trend has a gauge for each of these. */
+  /** When metrics are pushed under k6's names, each trend metric gets one gauge per statistic in this list. */
   readonly trendStats: readonly TrendStat[];
   readonly maxAgeMs: number;
 }
 
-/** A longer interval lowers the samples that a receiver counts, and widens the windows of the dashboards. */
+/** A longer `intervalMs` would mean fewer samples for the receiver, but wider time windows in the dashboards. */
 export const REMOTE_WRITE_DEFAULTS = {
   intervalMs: 5000,
   protocol: "auto",

@@ -7,22 +7,22 @@ import { collectGarbage } from "../../engine/threads/garbage.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import { sizeText, SLICE_BYTES } from "./limits.ts";
 
-/** The store has room for the largest files of this many runs, so that one can be uploaded while another runs. */
+/** The store holds this many times `--max-files-size`, so that files can be uploaded while another run is active. */
 const RUNS_OF_ROOM = 2;
-/** A file that no run claims is dropped after this time. It must outlast the upload of the other files of its plan. */
+/** A file that no run claims is dropped after this time, which must be long enough to upload the rest of a plan. */
 const UNCLAIMED_MS = 10 * 60_000;
 /** Each file counts as at least this large, which bounds the number of files as well. */
 const MIN_COUNTED_BYTES = 4096;
 
 /**
- * While the store holds no more than this, the files of a run that has ended stay for a day, so that it can be run again.
- * That suffices for many scripts, and costs an idle agent little memory.
+ * While the store holds at most `maxBytes`, the files of an ended run are kept for `forMs` (a day), so that the run can
+ * be repeated. That is enough for many scripts, and costs an idle agent little memory.
  */
 const KEPT = { maxBytes: 8 * 1024 * 1024, forMs: 86_400_000 };
 
-/** Garbage is collected when this much has been dropped. A lower value would pause the main thread more often. */
+/** Garbage collection is forced once this many bytes have been dropped. Less would pause the main thread more often. */
 const COLLECT_ABOVE_BYTES = 8 * 1024 * 1024;
-/** The collection waits this long, so that the run's last users have let go of its files. */
+/** The forced garbage collection waits this long, so that the last references to a run's files are gone. */
 const COLLECT_AFTER_MS = 1000;
 
 interface Held {
@@ -47,7 +47,7 @@ export class BlobStore {
   readonly #keptBytes: number;
   /** The oldest file comes first. */
   readonly #held = new Map<string, Held>();
-  /** Maps each owner, which is usually a run, to the hashes that it needs. They may not have arrived yet. */
+  /** Maps each owner, usually a run, to the hashes of the files that it needs, even files that have not arrived yet. */
   readonly #claims = new Map<string, ReadonlySet<string>>();
   #usedBytes = 0;
   #droppedBytes = 0;
@@ -72,7 +72,7 @@ export class BlobStore {
     return this.get(sha256)?.byteLength === sizeBytes;
   }
 
-  /** Returns whether the store has the file, and gives it the full time again in which a run can claim it. */
+  /** Returns whether the store has the file. If so, restarts the timer that drops the file when no run claims it. */
   renew(file: BlobRef): boolean {
     if (!this.has(file)) return false;
     this.#keep(file.sha256, this.get(file.sha256)!);
@@ -130,8 +130,8 @@ export class BlobStore {
   }
 
   /**
-   * Drops the owner's files, except those that another owner claims and those that were uploaded again since. The
-   * latter may be meant for a plan that is about to be published. Small files are kept for a while.
+   * Drops the owner's files, except those that another owner claims. A file that was uploaded again also stays, because
+   * it may belong to a plan that is about to be published. Small files are kept for a while (see `KEPT`).
    */
   release(owner: string): void {
     const hashes = this.#claims.get(owner) ?? [];
@@ -139,7 +139,7 @@ export class BlobStore {
     for (const sha256 of hashes) if (this.#held.get(sha256)?.expiry === null) this.#retire(sha256);
   }
 
-  /** Records that the uploads of these files have served their purpose, so that they are dropped with their run. */
+  /** Cancels the expiry timers of these files if a run has claimed them, so that they are dropped when the run ends. */
   settle(files: readonly BlobRef[]): void {
     for (const { sha256 } of files) {
       const held = this.#held.get(sha256);
@@ -172,7 +172,7 @@ export class BlobStore {
     this.#usedBytes += counted(sizeBytes);
   }
 
-  /** Stores a file whose room is reserved. The same file may have arrived in another way meanwhile. */
+  /** Stores a file whose space is reserved. If a copy has arrived in the meantime, that copy is kept instead. */
   #insert(sha256: string, memory: SharedArrayBuffer): void {
     const known = this.get(sha256);
     if (known !== undefined) this.#free(memory.byteLength);
@@ -219,7 +219,7 @@ export class BlobStore {
   }
 }
 
-/** A file that is already stored is only verified, so that uploading it again takes no memory. */
+/** Returns a draft that only verifies the hash, so that uploading an already stored file takes no memory. */
 function repetitionOf({ sha256, sizeBytes }: BlobRef): Draft {
   const hash = createHash("sha256");
   const draft = {

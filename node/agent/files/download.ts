@@ -6,7 +6,7 @@ import type { BlobNetwork, Reachable } from "../../mesh/network.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import type { BlobStore, Draft } from "./blob-store.ts";
 
-/** With "later", some peer seems to have the file, but it was busy or its transfer broke off. */
+/** "later" means that a peer seems to have the file, but the peer was busy or the transfer broke off. */
 export type Attempt = "held" | "later" | "missing";
 
 export class Download {
@@ -19,7 +19,7 @@ export class Download {
   /** The peers that sent parts of the draft. */
   readonly #senders = new Set<string>();
   readonly #corrupt = new Set<string>();
-  /** After a wrong file from several peers, each copy comes from one peer, so that the one at fault can be told. */
+  /** Whether one copy may combine bytes from several peers. False after such a copy was corrupt, to find the bad peer. */
   #mayMix = true;
   #queue: Promise<unknown> = Promise.resolve();
 

@@ -1,4 +1,4 @@
-// Defines the limits that the store of files and their transfer share.
+// Limits for storing and transferring files.
 
 /** Files are hashed and copied in pieces of this size. Larger pieces would delay heartbeats for longer. */
 export const SLICE_BYTES = 1024 * 1024;

@@ -1,8 +1,8 @@
-// Moves the files of runs through the swarm.
+// Distributes the files of runs in the swarm.
 //
-// Each file has keepers: the first members in an order that depends on its hash. An upload is copied to them, so it
-// outlives the agent that received it, and any agent can find it. The agents of a run fetch from their neighbours, and
-// turn to the keepers only if that takes long.
+// Each file has keepers: the first members in an order that depends on the file's hash. An uploaded file is copied to
+// its keepers, so that it survives the loss of the receiving agent and any agent can find it. For a run, agents fetch
+// files from their neighbours, and ask the keepers only if that takes long.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
@@ -13,23 +13,23 @@ import type { BlobStore } from "./blob-store.ts";
 import { type Attempt, Download } from "./download.ts";
 import { sizeText } from "./limits.ts";
 
-/** This many other agents get a copy of an upload. More would survive more deaths, and would slow the upload down. */
+/** This many other agents get a copy of an upload. More copies would survive more crashes, but slow the upload down. */
 const COPIES = 2;
-/** At most this many keepers are tried, which allows for those that have died or joined since. */
+/** At most this many keepers are tried. It exceeds `COPIES` because members may have died or joined since the upload. */
 const MAX_KEEPERS = 6;
 /** This many files of a plan are transferred at once, which hides the round trips of small files. */
 const FILES_AT_ONCE = 4;
-/** A file for all agents is offered to this many at once. Each offer needs a connection. */
+/** `spreadToAll` offers a file to this many agents at a time. Each offer needs a connection. */
 const OFFERS_AT_ONCE = 32;
-/** The pause between two rounds of asking the neighbours starts at the first value and grows to the second. */
+/** The pause between rounds of asking the neighbours for a file grows from `MIN_RETRY_MS` to `MAX_RETRY_MS`. */
 const MIN_RETRY_MS = 100;
 const MAX_RETRY_MS = 1000;
-/** The keepers are asked in one round of this many. All agents of a large swarm at once would overwhelm them. */
+/** A file's keepers are asked only once in this many rounds, so that a large swarm does not overwhelm them. */
 const ROUNDS_PER_KEEPERS = 10;
-/** A copy for an upload or a publication may take this long, plus a millisecond for each kilobyte. */
+/** The timeout for copying a file during an upload or a publication. A millisecond is added for each kilobyte. */
 const MIN_COPY_TIMEOUT_MS = 15_000;
 
-/** A plan was refused because its run would not outlive this agent. Publishing it again may succeed. */
+/** A plan was refused because no other agent took a copy of one of its files. Publishing it again may succeed. */
 export class NoCopyError extends LoadswarmError {
   constructor(name: string) {
     const hint = "try again; the other agents may be unreachable, or their --max-files-size may leave no room";
@@ -61,13 +61,13 @@ export class SwarmFiles implements BlobSource {
 
   async keep(file: BlobRef, from: string): Promise<boolean> {
     const sender = this.#others().find(({ id }) => id === from) ?? { id: from, addresses: [] };
-    // A sender that offers a file to all agents is busy, and the neighbours may have it by then.
+    // Also ask the neighbours: a sender that offers the file to all agents is busy, and they may have it already.
     const peers = () => [sender, ...this.#neighbours().filter(({ id }) => id !== from)];
-    // A keeper without room declines, and the sender turns to the next one.
+    // Return false if the store has no room. The sender then tries the next keeper.
     return this.#store.renew(file) || (await this.#find(file, peers).catch(() => false));
   }
 
-  /** Copies a file of this agent to its keepers. Resolves to false if there are other members and none has it. */
+  /** Copies a local file to its keepers. Resolves to false if there are other members and none of them took a copy. */
   async spread(file: BlobRef): Promise<boolean> {
     const keepers = this.#keepersOf(file);
     if (keepers.length === 0) return true;
@@ -80,7 +80,7 @@ export class SwarmFiles implements BlobSource {
     return (await Promise.all(Array.from({ length: COPIES }, copy))).includes(true);
   }
 
-  /** Offers a file of this agent to all other members. One that has not taken it by the end must fetch it. */
+  /** Offers a local file to all other members. A member that has not taken it when `until` aborts must fetch it itself. */
   async spreadToAll(file: BlobRef, until: AbortSignal): Promise<void> {
     const offer = async (member: Reachable): Promise<void> => {
       if (!until.aborted) await this.#network.offer(member, file, AbortSignal.any([until, this.#deadlineOf(file)]));
@@ -135,7 +135,7 @@ export class SwarmFiles implements BlobSource {
     this.#closed.abort();
   }
 
-  /** Fetches a file, and gives up as soon as none of the peers seems to have it. Resolves to whether it is held. */
+  /** Fetches a file, giving up as soon as no peer seems to have it. Resolves to whether the store now has the file. */
   #find(file: BlobRef, peers: () => readonly Reachable[]): Promise<boolean> {
     const signal = this.#deadlineOf(file);
     return this.#withDownload(file, async (download) => {
@@ -145,7 +145,7 @@ export class SwarmFiles implements BlobSource {
     });
   }
 
-  /** All who want the same file share one download, so that it takes memory once. */
+  /** Callers that want the same file share one download, so that the file is in memory only once. */
   async #withDownload<T>(file: BlobRef, use: (download: Download) => Promise<T>): Promise<T> {
     const key = `${file.sha256} ${file.sizeBytes}`;
     const download = this.#downloads.getOrInsertComputed(key, () => new Download(file, this.#store, this.#network));
@@ -169,7 +169,7 @@ export class SwarmFiles implements BlobSource {
     return shuffled(this.#network.linked().map((id) => ({ id, addresses: [] })));
   }
 
-  /** This is rendezvous hashing, so a member that joins or leaves moves each other keeper by one place at most. */
+  /** Picks a file's keepers by rendezvous hashing, so a join or leave moves each other keeper by at most one place. */
   #keepersOf({ sha256 }: BlobRef): Reachable[] {
     const seed = Number.parseInt(sha256.slice(0, 8), 16);
     return this.#others()

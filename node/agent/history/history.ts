@@ -1,4 +1,4 @@
-// Decides when an agent stores a run and passes it on, and joins the stored runs with those that the swarm remembers.
+// Decides when an agent stores an ended run and copies it to other agents, and lists stored runs with those in memory.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SwarmEvent } from "../../core/events.ts";
@@ -14,19 +14,19 @@ import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
 import { bestOf, type Entry, entryOf, exactIdOf, revisionOf, SCHEMA, type StoredRun } from "./stored-run.ts";
 
-/** The agent checks at this interval whether the keepers have changed, and whether it has runs to pass on. */
+/** How often the agent checks whether the history's keepers have changed, and whether it has runs to copy to them. */
 const CHECK_MS = 500;
-/** Agents that are no keepers spread their offers over this time for each member, which makes 30 s for 3,000. */
+/** A non-keeper delays offering its runs by a random time of up to this much per member (30 s for 3,000 members). */
 const STAGGER_PER_MEMBER_MS = 10;
-/** The pause after a failed offer doubles up to this. An agent also offers this often to mend copies that were lost. */
+/** The longest pause before a failed offer of runs is retried. Offers also repeat this often, to replace lost copies. */
 const MAX_PAUSE_MS = 600_000;
-/** The keepers after the first three wait this long for each place before they check that a run has been stored. */
+/** Each keeper after the first three waits this much longer than the previous one, then checks that a run is stored. */
 const STANDBY_MS = 3000;
 /** An open console lists the runs every few seconds, so the keepers' responses are reused for this long. */
 const LISTING_KEPT_MS = 2000;
-/** The response with a final summary waits this long for the disk, and so does a listing for missing verdicts. */
+/** The longest time that a final summary waits to be written to disk, and that a listing waits for missing verdicts. */
 const MAX_WAIT_MS = 500;
-/** An agent that leaves takes at most this long to store the runs that have just ended and to pass on its own. */
+/** The time that a leaving agent gets to store the runs that have just ended and to copy its stored runs to others. */
 const HANDOVER_MS = 3000;
 
 export interface HistoryOptions {
@@ -34,7 +34,7 @@ export interface HistoryOptions {
   readonly self: string;
   readonly network: CallNetwork;
   readonly log: Logger;
-  /** Returns the members that are alive and know the history. */
+  /** Returns the live members that support the run history. */
   members(): readonly Reachable[];
   record(run: string): RunRecord | undefined;
   /** Gathers the summary of a run from the agents' memory. */
@@ -46,7 +46,7 @@ export class History {
   readonly #store: Store | null;
   readonly #keepers: Keepers;
   readonly #closed = new AbortController();
-  /** These are the best final summaries that this agent has gathered, for the runs that the swarm still remembers. */
+  /** The most complete final summary that this agent has gathered, for each run that the swarm still has in memory. */
   readonly #seen = new Map<string, { readonly entry: Entry; readonly saved: Promise<unknown> }>();
   readonly #archiving = new Map<string, Promise<void>>();
   #listing: { readonly atMs: number; readonly limit: number; readonly entries: Promise<Entry[]> } | null = null;
@@ -85,8 +85,8 @@ export class History {
   }
 
   /**
-   * Stores a final summary that this agent has gathered, and returns the best one that is known. The stored one is
-   * better if agents that held results have gone since.
+   * Stores a final summary that this agent has gathered, and returns the most complete summary known. An earlier stored
+   * summary is more complete if agents that held results have left since.
    */
   async settle(record: RunRecord, summary: Summary): Promise<Summary> {
     const { coverage, reported } = summary.agents;
@@ -94,7 +94,7 @@ export class History {
     const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
     const stored = isWhole && !hasShrunk ? null : await this.readOf(record);
     const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
-    // A client that has the final summary may stop every agent next.
+    // Wait for the write, because a client may shut down every agent as soon as it has the final summary.
     await within(MAX_WAIT_MS, this.#save(record, best));
     return best;
   }
@@ -135,7 +135,7 @@ export class History {
     return [...views, ...past.slice(0, Math.max(0, limit - views.length))];
   }
 
-  /** Passes this agent's runs on before it leaves, because its disk may go with it. */
+  /** Copies this agent's stored runs to other agents before it leaves, because its disk may be deleted afterwards. */
   async handOver(): Promise<void> {
     if (this.#store === null) return;
     const finished = within(HANDOVER_MS / 2, Promise.all(this.#archiving.values()));
@@ -149,13 +149,13 @@ export class History {
     this.#closed.abort();
   }
 
-  /** The first keepers each gather the final summary, so that the run is stored even if nobody watches it. */
+  /** Gathers and stores a run's final summary if this agent is a keeper, so that unwatched runs are stored too. */
   async #archive(record: RunRecord): Promise<void> {
     const { self, gather } = this.#options;
     const { signal } = this.#closed;
     const run = record.spec.id;
     const keepers = this.#keepers.all();
-    // A lone agent that is still joining is no member yet.
+    // The list of keepers is empty while a lone agent is still joining. That agent then acts as the first keeper.
     const place = keepers.length === 0 ? 0 : keepers.findIndex(({ id }) => id === self);
     if (place < 0) return;
     if (place >= COPIES) {
@@ -180,7 +180,7 @@ export class History {
   }
 
   async #write(record: RunRecord, summary: Summary): Promise<void> {
-    // An agent that joined after the run, and reaches none of its agents, has nothing to say about it.
+    // Do not store an empty summary, which an agent gets if it joined after the run and reaches none of its agents.
     if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
     const { plan, mask } = masked(record);
     const run: StoredRun = { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan };
@@ -201,7 +201,7 @@ export class History {
     return this.#listing.entries;
   }
 
-  /** Gathers the verdicts of runs that are stored nowhere. One gather runs at a time, and later listings get the rest. */
+  /** Gathers the verdicts of runs that are not stored, one run at a time. Slow results appear in a later listing. */
   async #fill(runs: readonly string[]): Promise<void> {
     if (runs.length === 0) return;
     const gatherAll = async (): Promise<void> => {

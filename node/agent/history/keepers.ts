@@ -14,9 +14,9 @@ import { bestOf, type Copy, type Entry, exactIdOf, readStoredRun, type StoredRun
 
 /** Each run is kept in this many different directories. */
 export const COPIES = 3;
-/** More keepers would allow for more that share a directory or cannot write, and a listing would ask more agents. */
+/** More keepers would tolerate more shared or unwritable directories, but each listing would query more agents. */
 const MAX_KEEPERS = 8;
-/** A listing leaves out a keeper that takes longer. Clients give up on an agent after a few seconds. */
+/** A listing skips a keeper that takes longer than this, because clients give up on an agent after a few seconds. */
 const LIST_TIMEOUT_MS = 1000;
 const READ_TIMEOUT_MS = 5000;
 const ORDER_SEED = 0x68697374;
@@ -25,7 +25,7 @@ export interface KeepersOptions {
   readonly self: string;
   readonly store: Store | null;
   readonly network: CallNetwork;
-  /** Returns the members that are alive and know the history, which may include this agent. */
+  /** Returns the live members that support the run history, which may include this agent. */
   members(): readonly Reachable[];
   /** This is called when this agent has stored a copy from a peer. */
   stored(): void;
@@ -42,7 +42,7 @@ export class Keepers {
     return this.#options.network.serve((message) => this.#respond(message));
   }
 
-  /** Returns the keepers in their order. With `without`, returns those that will be left once that member is gone. */
+  /** Returns the keepers in order. If `without` is given, returns the keepers as they will be once that member has left. */
   all(without: string | null = null): Reachable[] {
     return this.#options
       .members()
@@ -59,7 +59,7 @@ export class Keepers {
     return bestOf(held.map(({ entry }) => entry)).slice(0, limit);
   }
 
-  /** Returns the entry of the run with this plain or exact id, and the agents that hold it, the best copy first. */
+  /** Finds a stored run by `ID` or `ID~TIME`. Returns its entry and the agents that hold it, most complete copy first. */
   async find(id: string): Promise<{ entry: Entry; holders: Reachable[] } | null> {
     const held = await this.#ask({ kind: "list", limit: 1, run: id });
     const entry = bestOf(held.map((one) => one.entry)).find(
@@ -80,18 +80,18 @@ export class Keepers {
       try {
         if (response !== null) return readStoredRun(response.file);
       } catch {
-        // The holder has logged why it could not read its file, and the next one may have it.
+        // Try the next holder. This holder has already logged why it could not read its file.
       }
     }
     return null;
   }
 
   /**
-   * Offers runs to the keepers until enough directories hold them. Resolves to false if that failed for want of a
-   * response or of room, so that it is worth trying again.
+   * Offers runs to the keepers until enough different directories hold them. Resolves to false if a keeper did not
+   * respond or had no room and there are too few copies, in which case the caller should try again.
    *
-   * An agent that is no keeper stops at the first one, which passes the runs on. Thousands of agents with a shared
-   * directory would otherwise each connect to every keeper.
+   * An agent that is not a keeper stops after one keeper, which passes the runs on. Otherwise thousands of agents that
+   * share a directory would each connect to every keeper.
    */
   async spread(
     copies: readonly Copy[],
@@ -111,7 +111,7 @@ export class Keepers {
     return !hasFailed;
   }
 
-  /** Resolves to the keeper's directory once it holds all that it wants, or to null if it cannot store runs. */
+  /** Sends a keeper the offered runs that it wants. Resolves to its directory's id, or null if it cannot store runs. */
   async #offer(
     keeper: Reachable,
     copies: readonly Copy[],
@@ -146,7 +146,7 @@ export class Keepers {
     const { self, network } = this.#options;
     const message = encode(request, file);
     if (to.id === self) return readResponse(await this.#respond(message));
-    // A link to a member that is no neighbour is closed after a while, which may happen in the middle of a call.
+    // Retry once: a connection to a non-neighbour is closed after a while, possibly in the middle of a call.
     return readResponse(await network.call(to, message).catch(() => network.call(to, message)));
   }
 

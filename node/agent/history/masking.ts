@@ -8,20 +8,20 @@ import { maskOf } from "../../engine/recording/secret-mask.ts";
 import { maskCredentials } from "../../engine/session/masking.ts";
 import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/secrets.ts";
 
-/** A shorter value is masked in the plan, but is not searched for in the summary, where it would match ordinary words. */
+/** Shorter credentials are masked in the plan but not in the summary, where they would match ordinary words. */
 const MIN_SEARCHED_CHARS = 6;
-/** Only this many values are searched for, and this much of a text is kept. Both bound the time that masking takes. */
+/** `MAX_SEARCHED_VALUES` limits the credentials searched for and `MAX_TEXT_CHARS` each plan string, to bound the time. */
 const MAX_SEARCHED_VALUES = 100;
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
 const ALL_SECRET = new Set(["env", "cookies"]);
-/** These fields of a summary hold text from a plan, a script or a target, and these have such text as their keys. */
+/** Summary fields with text from a plan, script or target: as the value (`FREE_TEXT`) or in the keys (`FREE_KEYS`). */
 const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric"]);
 const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics"]);
 
 /**
- * Returns the masked plan of a run, and a function that masks the same credentials in its summary. The result of the
- * setup is only searched for credentials. It is never stored, and neither are the run's files and a script's code.
+ * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The setup's
+ * result is searched for credentials too, but is never stored. The run's files and script code are not stored either.
  */
 export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summary: Summary): Summary } {
   const found = new Set<string>();
@@ -36,7 +36,7 @@ export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summ
 
 /** Masks `value`, whose key is `name`. The values that are named like credentials are added to `found`. */
 function maskPlan(value: unknown, name: string, isSecret: boolean, found: Set<string>): unknown {
-  // The columns of a table have no reliable names, and a list of accounts is the usual table.
+  // Mask a data table's `rows` entirely: column names are unreliable, and tables often list accounts.
   if (Array.isArray(value)) return name === "rows" ? MASK : value.map((item) => maskPlan(item, name, isSecret, found));
   if (typeof value === "object" && value !== null) {
     const isAllSecret = isSecret || ALL_SECRET.has(name);
@@ -63,7 +63,7 @@ function maskSummary(value: unknown, name: string, mask: (text: string) => strin
   const entries = new Map<string, unknown>();
   for (const [key, item] of Object.entries(value)) {
     const shown = hasFreeKeys ? maskText(key, name === "metrics", mask) : key;
-    // Two names that differ only in a credential must both keep their figures.
+    // Number the names that become equal after masking, so that no entry overwrites another.
     let unique = shown;
     for (let n = 2; entries.has(unique); n++) unique = `${shown} (${n})`;
     entries.set(unique, maskSummary(item, key, mask, depth + 1));
@@ -71,7 +71,7 @@ function maskSummary(value: unknown, name: string, mask: (text: string) => strin
   return Object.fromEntries(entries);
 }
 
-/** The name of a metric stays as it is, because readers look it up. Only the tags of its selector are masked. */
+/** Masks a text. In a metric selector, `name{tags}`, only the tags are masked, because readers look up the name. */
 function maskText(text: string, isSelector: boolean, mask: (text: string) => string): string {
   return isSelector ? text.replace(/\{.*/s, (tags) => mask(tags)) : mask(text);
 }

@@ -18,7 +18,7 @@ const RESPONSE = v.object({
   entries: v.optional(v.pipe(v.array(ENTRY), v.maxLength(MAX_HISTORY_RUNS)), []),
   /** The exact ids of the offered runs that the peer wants. */
   wanted: v.optional(v.array(v.string()), []),
-  /** This names the peer's directory after an offer or a write. It is null if the peer cannot store runs. */
+  /** The id of the peer's history directory, sent after an offer or a write. Null if the peer cannot store runs. */
   disk: v.optional(v.nullable(v.string()), null),
 });
 export type Response = v.InferOutput<typeof RESPONSE> & { readonly file: Buffer };

@@ -18,7 +18,7 @@ import {
   readStoredRun,
 } from "./stored-run.ts";
 
-/** A run must fit into one call to another agent, together with its header. */
+/** A stored run and its message header must fit into one call to another agent. */
 const MAX_FILE_BYTES = MAX_CALL_BYTES - 4096;
 /** A temporary file of this age was left by an agent that died while it wrote. */
 const ABANDONED_MS = 3_600_000;
@@ -29,7 +29,7 @@ export class Store {
   readonly #config: HistoryConfig;
   readonly #runs: string;
   readonly #log: Pick<Logger, "warn">;
-  /** This holds what each file contained when it was first read. */
+  /** Caches the result of reading each file, by file name. */
   readonly #files = new Map<string, Entry | "damaged" | "newer">();
   /** Operations run one after another, so a disk that hangs takes only one thread of libuv's pool. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -43,26 +43,26 @@ export class Store {
     this.#log = log;
   }
 
-  /** Returns a name that is the same for all agents that share the directory, or null if it cannot be written. */
+  /** Returns the directory's id, which all agents that share the directory see, or null if it cannot be written. */
   disk(): Promise<string | null> {
     return this.#inTurn(async () => {
       if (performance.now() < this.#failedAtMs + RETRY_AFTER_MS) return null;
       return (this.#disk ??= await this.#writing(async () => {
         const file = join(this.#config.directory, "id");
         await writeFile(file, randomBytes(16).toString("hex"), { flag: "wx" }).catch(unless("EEXIST"));
-        // An existing id says nothing about a disk that has since become read-only.
+        // Test a write, because the id file may exist on a disk that has since become read-only.
         await this.#write(null, Buffer.from("{}"));
         return (await readFile(file, "latin1")).slice(0, 32);
       }));
     });
   }
 
-  /** Returns the best copy of each run, the newest first. It sees what other agents have written to the directory. */
+  /** Returns the most complete copy of each run, newest first, including runs that other agents wrote to the directory. */
   entries(): Promise<Entry[]> {
     return this.#inTurn(() => this.#scan());
   }
 
-  /** Returns those of the offered copies that this store lacks and would not remove at once. */
+  /** Returns the offered copies that this store lacks and that fit within its limits. */
   wanted(offered: readonly Copy[]): Promise<Copy[]> {
     return this.#inTurn(async () => {
       const own = await this.#scan();
@@ -107,7 +107,7 @@ export class Store {
     });
   }
 
-  /** Marks the earlier runs with this id, so that nobody who asks for the new run gets one of them. */
+  /** Marks earlier runs with this id as superseded, so that a request for the new run never returns an earlier run. */
   supersede(run: string, publishedAtMs: number): Promise<void> {
     return this.#inTurn(async () => {
       await this.#scan();
@@ -171,7 +171,7 @@ export class Store {
       return bytes;
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      // Another agent may just have removed the file, and a lack of file descriptors says nothing about it.
+      // The file is not damaged if another agent has just removed it (ENOENT) or descriptors ran out (EMFILE).
       if (code === "ENOENT" || code === "EMFILE") this.#files.delete(name);
       else this.#files.set(name, error instanceof NewerFormatError ? "newer" : "damaged");
       if (code !== "ENOENT") this.#warn(`the stored run ${file} is skipped: ${fileReason(error, "read")}`);
@@ -179,7 +179,7 @@ export class Store {
     }
   }
 
-  /** The file gets its name only once it is complete and on the disk. Without a name, this only tests the disk. */
+  /** Writes a temporary file, flushes it and renames it to `name`. If `name` is null, only tests that writing works. */
   async #write(name: string | null, bytes: Uint8Array): Promise<void> {
     const temporary = join(this.#runs, `.${randomBytes(8).toString("hex")}.tmp`);
     try {
@@ -190,7 +190,7 @@ export class Store {
     }
   }
 
-  /** Damaged files and those of newer versions are left for a person to look at. */
+  /** Deletes outdated copies and runs over the limits. Damaged files and files in a newer format stay for inspection. */
   async #prune(): Promise<void> {
     const held = this.#held();
     const kept = this.#retained(bestOf(held.map(([, entry]) => entry)));

@@ -13,7 +13,7 @@ export const SCHEMA = "loadswarm.stored-run/1";
 
 export interface StoredRun {
   readonly schema: typeof SCHEMA;
-  /** An idempotency key gives a restarted swarm the same run id again, so only this time tells the two runs apart. */
+  /** Tells two runs with the same id apart. An idempotency key produces the same run id again in a restarted swarm. */
   readonly publishedAtMs: number;
   readonly summary: Summary;
   /** This is the plan's document with its credentials masked. */
@@ -24,7 +24,7 @@ const MAX_ID_LENGTH = 200;
 const id = v.pipe(v.string(), v.maxLength(MAX_ID_LENGTH));
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-/** A copy of a run as agents name it to each other. */
+/** Describes one stored copy of a run in messages between agents. */
 export const COPY = v.object({
   run: id,
   publishedAtMs: whole,
@@ -53,7 +53,7 @@ export const ENTRY = v.object({
 });
 export type Entry = v.InferOutput<typeof ENTRY>;
 
-/** A later version of loadswarm wrote the file, so this one must neither replace nor remove it. */
+/** A later version of loadswarm wrote the file, so this version must neither replace nor remove the file. */
 export class NewerFormatError extends Error {}
 
 const FILE = v.object({ schema: v.literal(SCHEMA), publishedAtMs: whole, summary: v.object({ run: id }) });
@@ -74,7 +74,7 @@ export function readStoredRun(bytes: Uint8Array): StoredRun {
   return value as StoredRun;
 }
 
-/** Reports are cumulative, so of two summaries of one run the more complete one has the higher counts. */
+/** Scores how complete a summary is. Reports are cumulative, so a more complete summary of a run has higher counts. */
 export function revisionOf({ agents, iterations, requests }: Summary): number {
   const sum = agents.reported + iterations.started + iterations.completed + requests.total;
   return Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(sum)));
@@ -97,7 +97,7 @@ export function entryOf({ publishedAtMs, summary }: Omit<StoredRun, "schema" | "
   return { run, publishedAtMs, revision: revisionOf(summary), sizeBytes, isSuperseded: false, view };
 }
 
-/** Returns the id that names exactly one run, even after a later run has taken its plain id. */
+/** Returns `ID~TIME`, which identifies exactly one run even after a later run has reused the id. */
 export function exactIdOf({ run, publishedAtMs }: Pick<Copy, "run" | "publishedAtMs">): string {
   return `${run}~${publishedAtMs}`;
 }

@@ -12,9 +12,9 @@ import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from
 
 /** An agent checks at this interval whether it has become the observer. */
 const POLL_MS = 250;
-/** CPU use is the difference of two scrapes, so the second follows within this time, whatever the interval is. */
+/** CPU use is the difference of two scrapes, so the second scrape comes within this time even if the interval is long. */
 const SECOND_SCRAPE_MS = 1000;
-/** A target under load may respond slowly. A longer timeout would leave longer gaps without a word about them. */
+/** The timeout of a scrape. A loaded target may be slow, but a longer timeout would leave longer unreported gaps. */
 const TIMEOUT_MS = 5000;
 
 export interface ObserverOptions {

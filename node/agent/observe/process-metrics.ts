@@ -7,7 +7,7 @@ const START_METRIC = "process_start_time_seconds";
 /** A label's value may contain braces and escaped quotes. No part can match in two ways, so the time is linear. */
 const SAMPLE = /^[ \t]*(process_\w+)(?:[ \t]*\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\}[ \t]*|[ \t]+)(\S+)/gm;
 
-/** Each value is the sum over all series of its metric, because a server may list its processes. Null means none. */
+/** Each value is summed over all series of its metric, as a server may list several processes. Null if it is missing. */
 export interface ProcessMetrics {
   readonly cpuSeconds: number | null;
   readonly memoryBytes: number | null;

@@ -1,8 +1,8 @@
-// Cuts the log of a run into pages. The cursor is a swarm time, so that a client can take it from one agent to another.
+// Splits a run's log into pages. The cursor is a swarm time, so a client can use the same cursor with any agent.
 
 import type { LogLine } from "../../core/records.ts";
 
-/** A line of another agent arrives within this time. Newer lines are held back, or the cursor could pass one by. */
+/** Other agents' log lines arrive within this time. Newer lines are held back, so that the cursor skips no late line. */
 export const LOG_DELAY_MS = 1000;
 
 export interface RunLogLine extends Pick<LogLine, "atMs" | "level" | "text"> {

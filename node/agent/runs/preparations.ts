@@ -1,4 +1,4 @@
-// Gets this agent ready for a run: it checks that the agent may run it, fetches its files and reads its secrets.
+// Prepares this agent for a run: checks that the run is allowed, fetches the run's files and reads its secrets.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
@@ -19,7 +19,7 @@ import type { SetupResults } from "./setup-results.ts";
 
 /** An agent that is not ready tries again at this interval, since a secret may appear or another run may end. */
 const RETRY_MS = 3000;
-/** An agent that still lacks files after this time says so, and keeps fetching. */
+/** An agent that is still fetching files after this time reports that it is not ready, and keeps fetching. */
 const SLOW_FETCH_MS = 30_000;
 
 export interface PreparationOptions {
@@ -32,7 +32,7 @@ export interface PreparationOptions {
   readonly zone: string;
   readonly log: Logger;
   publishedAtMs(run: string): number;
-  /** Reports that the agent is ready for a run, or why it is not. A refusal may be followed by readiness. */
+  /** Reports that the agent is ready for a run (`refusal` is null) or why it is not. The agent may become ready later. */
   prepared(run: string, refusal: string | null): void;
 }
 
@@ -60,8 +60,8 @@ export class Preparations {
   }
 
   /**
-   * Returns the reasons why this agent could not run a plan that is being published to it. If there are none, other
-   * agents hold the plan's files too. Throws UNREACHABLE.
+   * Returns the reasons why this agent could not run a plan that is being published. An empty result also means that
+   * the plan's files have been copied to other agents. Throws UNREACHABLE.
    */
   async beforePublishing(wanted: Wanted): Promise<PlanDiagnostic[]> {
     const { plan } = wanted;
@@ -79,7 +79,7 @@ export class Preparations {
     if (this.#runs.has(run)) return;
     const preparation = { released: new AbortController(), inputs: NO_INPUTS };
     this.#runs.set(run, preparation);
-    // Even an agent that will refuse the run keeps the files that it has, because others may fetch them from it.
+    // Claim the files even if this agent will refuse the run, because other agents may fetch them from here.
     this.#options.store.claim(run, Object.values(wanted.plan.files ?? {}));
     this.#untilReady(run, wanted, preparation).catch((err: unknown) => {
       if (!preparation.released.signal.aborted) this.#options.log.error({ run, err }, "a run could not be prepared");
@@ -151,7 +151,7 @@ export class Preparations {
     if (refusal !== null) throw invalidConfig(refusal, "see the manual's page on deployment");
   }
 
-  /** A script computes the names of its secrets, so one that imports `k6/secrets` gets them all, and any other none. */
+  /** Returns all secrets if the script imports `k6/secrets`, since it chooses the names at run time. Otherwise none. */
   async #secretsOfScript(plan: Plan, files: RunInputs["files"]): Promise<Secrets> {
     const { secrets } = this.#options;
     const bundle = bundleOf(plan);

@@ -16,14 +16,14 @@ export interface RunWorkOptions {
   nowMs(): number;
   record(run: string): RunRecord | undefined;
   input(input: In): void;
-  /** Receives what a phase that began at `startMs` has recorded. */
+  /** Receives the metrics that a setup or teardown recorded. The phase began at `startMs`. */
   measured(run: string, series: readonly Series[], startMs: number): void;
   released(run: string): void;
 }
 
 export class RunWork {
   readonly #options: RunWorkOptions;
-  /** These controllers cancel the phases that are running, by phase and run. */
+  /** The abort controller of each running setup or teardown, keyed by phase and run id. */
   readonly #phases = new Map<string, AbortController>();
 
   constructor(options: RunWorkOptions) {
@@ -50,7 +50,7 @@ export class RunWork {
 
   async #preload({ run, plan }: Extract<RunEffect, { kind: "preload" }>): Promise<void> {
     const { engine, input } = this.#options;
-    // The engine reports a thread that cannot start, and waiting for that thread would not help.
+    // Ignore a thread that cannot start: the engine reports that error, and waiting for the thread would not help.
     await (plan === null ? engine.prepare() : engine.preloadFlows(plan)).catch(() => {});
     input({ kind: "preloaded", run });
   }
@@ -66,7 +66,7 @@ export class RunWork {
     // The engine applies the phase's timeout, and turns every error into a result.
     const result = await engine.runPhase(phase, run, plan, inputs, cancel.signal);
     measured(run, result.series, startMs);
-    // A cancelled phase may have been begun again, and its late result must not stand for the new attempt.
+    // If the phase was cancelled and started again, drop this late result, which belongs to the old attempt.
     if (this.#phases.get(key) !== cancel) return;
     this.#phases.delete(key);
     log[result.outcome === "passed" ? "info" : "warn"]({ run, error: result.error }, `${phase} ${result.outcome}`);

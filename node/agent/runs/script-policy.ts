@@ -1,8 +1,8 @@
 // Decides whether this agent may run a script.
 //
-// A script is code, so what matters is who can hand one to the agent. While the swarm and its APIs are on loopback,
-// only users of this machine can, and they could run any program anyway. The hosts that the agent may load play no
-// part, because the allow-list binds a script exactly as it binds a plan.
+// A script is code, so what matters is who can send a script to the agent. While the swarm and its APIs are on
+// loopback, only users of this machine can, and they could run any program anyway. The allowed targets do not affect
+// the decision, because the allow-list restricts scripts exactly as it restricts plans.
 
 import type { MemberRecord } from "../../core/records.ts";
 import { isLoopbackAddress } from "../../mesh/addresses.ts";
@@ -38,7 +38,7 @@ export class ScriptPolicy {
     if (plan?.program !== undefined && programs[plan.program] === undefined)
       return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --${plan.program}${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
-    // With operators, every run that reaches this point has a verified permit or is the agent's own.
+    // With `--operators`, every run that gets here has a verified permit or is this agent's `--publish` plan.
     if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;
     if (!this.#isReachableFromOutside()) return null;
     return "it can be reached from other machines, so it runs only signed scripts and the one given with --publish; start it with --operators and publish with --operator-key";
@@ -48,7 +48,7 @@ export class ScriptPolicy {
     const { listen, api, apiAccess, join, joinNames } = this.#config;
     const places = [listen, api, ...join, ...joinNames];
     if (apiAccess.hosts.length > 0 || places.some((place) => place !== null && !isLoopback(place.host))) return true;
-    // Another member on this machine would pass on what it receives from outside.
+    // Also check the other members: one that is reachable from outside would forward scripts to this agent.
     return this.#members().some(({ addresses, api }) => !addresses.every(isLoopbackAddress) || isOutsideUrl(api));
   }
 }

@@ -6,17 +6,17 @@ import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
-/** A Kubernetes Secret has at most this size, and every load thread gets its own copy of a secret. */
+/** The size limit of a Kubernetes Secret. A limit is needed because every load thread gets a copy of each secret. */
 const MAX_SECRET_BYTES = 1024 * 1024;
 
 export type Secrets = Readonly<Record<string, string>>;
 
-/** The methods throw CONFIG_INVALID, whose message never holds any part of a secret. */
+/** Reads the secrets in `--secrets-dir`. The methods throw CONFIG_INVALID, and never put a secret in the message. */
 export class SecretsDirectory {
   readonly #directory: string | null;
   readonly #ownKeyFiles: readonly string[];
 
-  /** The agent's own key files are never secrets, or a plan could send them to its target. */
+  /** Files in `ownKeyFiles` are never returned as secrets, or a plan could send the agent's keys to its target. */
   constructor(directory: string | null, ownKeyFiles: readonly string[]) {
     this.#directory = directory;
     this.#ownKeyFiles = ownKeyFiles;
@@ -38,7 +38,7 @@ export class SecretsDirectory {
     const names: string[] = [];
     for (const name of entries.filter((entry) => !entry.startsWith("."))) {
       const path = join(this.#directory, name);
-      // A link leads nowhere for a moment while Kubernetes removes its key.
+      // Ignore dangling links, which exist briefly while Kubernetes removes a key from the Secret.
       const found = await stat(path).catch(() => null);
       if (found?.isFile() === true && !(await this.#isOwnKey(path))) names.push(name);
     }
@@ -55,7 +55,7 @@ export class SecretsDirectory {
       if (!found.isFile()) throw new Error("it is not a file");
       if (found.size > MAX_SECRET_BYTES) throw new Error("it is larger than 1 MiB");
       if (await this.#isOwnKey(path)) throw new Error("it holds the agent's own credentials");
-      // `echo` and editors end a file with a line break, which no header may contain. A space may belong to a password.
+      // Strip the final line break that `echo` and editors add: no header may contain it. Keep spaces, for passwords.
       const text = decodeText(await readFile(path));
       const content = text.trimEnd();
       return content + text.slice(content.length).split(/[\r\n]/, 1)[0];

@@ -1,7 +1,7 @@
-// Keeps the values that the child processes of a run share across the swarm, such as a token that one of them has got.
+// Keeps the values that the child processes of a run share across the swarm, such as a login token.
 //
-// Each agent has a copy, which it exchanges with the hub: the first member that can run the plan. Of two values for one
-// key the later wins everywhere, so a new hub only needs to get every agent's copy.
+// Each agent has a copy of the values, which it synchronises with the hub: the first member that can run the plan. The
+// latest write to a key wins on every agent, so a new hub recovers simply by receiving every agent's copy.
 
 import { randomUUID } from "node:crypto";
 import * as v from "valibot";
@@ -11,14 +11,14 @@ import type { SharedValue, ValuesRequest, ValuesResponse } from "../../engine/th
 import type { CallNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
-/** A process waits this long between exchanges, and in a large swarm so long that the hub gets 100 in a second. */
+/** A process syncs every `MIN_PAUSE_MS`, or less often in a large swarm, so that the hub gets at most 100 per second. */
 const MIN_PAUSE_MS = 100;
 const PAUSE_MS_PER_MEMBER = 10;
 /** A copy is freed when nobody has used it for this long. */
 const UNUSED_MS = 600_000;
 
 const VALUES = v.array(v.strictTuple([v.string(), v.string(), v.number(), v.string()]));
-/** `after` is a version of the copy with the id `hub`. */
+/** `hub` is the id of the hub's copy as the sender last saw it, and `after` is the last version received from it. */
 const REQUEST = v.object({ run: v.string(), hub: v.string(), after: v.number(), values: VALUES });
 const RESPONSE = v.object({ hub: v.string(), version: v.number(), values: VALUES });
 
@@ -29,7 +29,7 @@ interface Swarm extends KnownSwarm {
 
 class Copy {
   readonly id = randomUUID();
-  /** This counts the changes. */
+  /** Incremented on every change. */
   version = 0;
   /** The hub's copy has our changes up to the version `sent`, and we have its changes up to `after`. */
   hub = { id: "", sent: 0, after: 0 };
@@ -64,7 +64,7 @@ export class SharedValues {
     this.#swarm = swarm;
   }
 
-  /** Begins to respond to other agents. */
+  /** Starts serving the synchronisation requests of other agents. */
   serve(): Promise<void> {
     return this.#network.serve(async (bytes) => {
       const { run, hub, after, values } = v.parse(REQUEST, JSON.parse(bytes.toString()));
@@ -86,7 +86,7 @@ export class SharedValues {
     return { version: copy.version, values: copy.since(after), isCurrent, isStopped, pauseMs };
   }
 
-  /** Resolves to false if the hub is new, and so has yet to get all values. */
+  /** Synchronises `copy` with the hub. Resolves to false if the hub has changed and still lacks some of our values. */
   async #exchange(run: string, copy: Copy): Promise<boolean> {
     const { self, runs, members } = this.#swarm;
     const ids = this.#swarm.view().members;

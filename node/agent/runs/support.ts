@@ -39,7 +39,7 @@ export class RunSupport {
   readonly scripts: ScriptPolicy;
   readonly #files: SwarmFiles;
   readonly #options: SupportOptions;
-  /** These controllers end the observation of the runs that have one. */
+  /** One abort controller for each run whose target is being observed. Aborting it stops the scraping. */
   readonly #observed = new Map<string, AbortController>();
 
   constructor(options: SupportOptions) {
@@ -85,7 +85,7 @@ export class RunSupport {
     });
   }
 
-  /** Stores the files of the agent's own plan for good, and begins to serve peers. Throws PLAN_TOO_LARGE. */
+  /** Stores the files of the `--publish` plan permanently, and starts serving files to peers. Throws PLAN_TOO_LARGE. */
   async start(): Promise<void> {
     const { config, network } = this.#options;
     const files = Array.from(config.planAtStartBlobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
@@ -94,7 +94,7 @@ export class RunSupport {
     await network.blobs.serve(this.#files);
   }
 
-  /** Copies an uploaded file to other agents, so that a plan that lists it can be published to any of them. */
+  /** Copies an uploaded file to other agents, so that a plan that uses the file can be published at any agent. */
   async share(file: BlobRef): Promise<void> {
     if (!(await this.#files.spread(file))) this.#options.log.warn(file, "no other agent took a copy of an upload");
   }
@@ -138,7 +138,7 @@ export class RunSupport {
   #keepers(): MemberRecord[] {
     const { machine } = this.#options.shell;
     const others = machine.memberShares().filter(({ member: { id } }) => id !== machine.self);
-    // Each member that does not respond costs a timeout for each file.
+    // Use unreachable members only if none is alive, because each of them costs one timeout per file.
     const state = others.some((one) => one.state === "alive") ? "alive" : "unreachable";
     return others.filter((one) => one.state === state).map(({ member }) => member);
   }

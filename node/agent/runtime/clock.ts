@@ -2,16 +2,11 @@
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 
-/**
- * A wall clock that is this far ahead means that the machine slept or its clock was set. Monotonic time pauses during
- * sleep.
- */
+/** If the wall clock is this far ahead of our clocks, it was set or the machine slept, which pauses monotonic time. */
 const SLEPT_MS = 10_000;
 
 export class SwarmClock {
-  /**
-   * This is local time minus monotonic time. It is fixed at startup, so later jumps of the wall clock have no effect.
-   */
+  /** Local time minus monotonic time. It is fixed at startup, so later jumps of the wall clock have no effect. */
   readonly baseMs: number;
   #offsetMs = 0;
 
@@ -30,8 +25,8 @@ export class SwarmClock {
   }
 
   /**
-   * Returns the timestamp for metric samples, which receivers reject if it is too old. This is swarm time, unless the
-   * machine has slept since startup and no peer has corrected swarm time yet. In that case it is the wall clock.
+   * Returns the timestamp for metric samples. This is normally swarm time. If the machine has slept and no peer has
+   * corrected swarm time yet, it is the wall clock instead, because receivers reject samples that are too old.
    */
   sampleMs(): number {
     const wallMs = Date.now();

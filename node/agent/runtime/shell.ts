@@ -20,12 +20,12 @@ export interface ShellOptions {
   readonly network: Network;
   readonly log: Logger;
   assign(assignment: Assignment): void;
-  /** The engine must send no load after this local time. */
+  /** Sets the lease: the engine must send no load after the local time `untilMs`. */
   lease(untilMs: number, shareKeptSinceMs: number): void;
   /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
-  /** Writes the stable state before it returns. */
+  /** Synchronously saves the state that must survive a restart. */
   store?(state: StableState | null): void;
   runEffect(effect: Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
   /** Reports that an assertion of the core has failed. The shell stops right afterwards. */
@@ -51,7 +51,7 @@ export class Shell implements NetworkEvents {
   readonly #pending = new Map<number, Omit<PromiseWithResolvers<Reply>, "promise">>();
   /** This queue holds the inputs that the core has not handled yet. */
   readonly #inputs: In[] = [];
-  /** These effects wait until `#holds` is 0 again. */
+  /** Network effects that `holdFrames` is delaying. They run when `#holds` is 0 again. */
   readonly #held: Effect[] = [];
   #holds = 0;
   #busy = false;
@@ -64,7 +64,7 @@ export class Shell implements NetworkEvents {
   readonly #left = Promise.withResolvers<void>();
   /**
    * Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. It
-   * also resolves when the core has broken, and so cannot leave any more.
+   * also resolves when an assertion in the core has failed, because a graceful leave is then impossible.
    */
   readonly left: Promise<void> = this.#left.promise;
 
@@ -79,8 +79,8 @@ export class Shell implements NetworkEvents {
   }
 
   /**
-   * Passes an input to the core. Inputs are handled in order, so one that an effect causes synchronously (such as a
-   * link breaking during a write) waits until the remaining effects have run.
+   * Passes an input to the core. Inputs are handled in order. If an effect causes a new input synchronously (such as a
+   * link breaking during a write), the new input waits until the remaining effects have run.
    */
   input(input: In): void {
     if (this.#stopped) return;
@@ -92,7 +92,7 @@ export class Shell implements NetworkEvents {
         for (const effect of this.machine.handle(next, this.#options.clock.localMs())) this.#run(effect);
       }
     } catch (error) {
-      // The caller could swallow the error: the network, for example, would only close the link that brought the input.
+      // Handle a failed assertion here, because callers may swallow errors. The network would only close the link.
       if (!(error instanceof BrokenInvariant)) throw error;
       this.#options.broken(error);
       this.stop();
@@ -115,7 +115,7 @@ export class Shell implements NetworkEvents {
     });
   }
 
-  /** Sends no frame until `released` resolves, because the next one may tell others that they can take over a share. */
+  /** Delays outgoing frames until `released` resolves, because a frame may tell peers to take over this agent's share. */
   holdFrames(released: Promise<unknown>): void {
     this.#holds++;
     void released.then(() => {

@@ -5,7 +5,7 @@ import type { Logger } from "../../agent/log.ts";
 import { TokenBucket } from "../../mesh/token-bucket.ts";
 import { type Authentication, isChange } from "./authentication.ts";
 
-/** Anyone can cause a refusal, so beyond this rate those without a valid token are only counted. */
+/** Rate limit for logging requests without a valid token, which anyone can send. Further ones are only counted. */
 const ANONYMOUS_LINES = { perSecond: 5, burst: 200 };
 const MAX_TEXT_CHARS = 300;
 const REFUSALS = new Set([401, 403, 429]);
@@ -26,11 +26,11 @@ const ACTIONS: Readonly<Record<string, string>> = {
 export function addAudit(server: FastifyInstance, authentication: Authentication, log: Logger): void {
   const anonymous = new TokenBucket(ANONYMOUS_LINES.perSecond, ANONYMOUS_LINES.burst, performance.now());
   let unlogged = 0;
-  // This hook also runs if the client has gone away, when the change has been made all the same.
+  // Use `onSend` because it also runs when the client has disconnected, and the change is made in that case too.
   server.addHook("onSend", async (request, { statusCode: status }, body) => {
     if (!isChange(request) && !REFUSALS.has(status)) return body;
     const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
-    // A command sends messages many times a second. Only one may send them, and its first to each agent is logged.
+    // Log only the first message to each agent: a run has a single sender, which sends many messages per second.
     if (action === "message" && status === 200 && (request.query as { first: number }).first > 0) return body;
     const token = authentication.nameOf(request);
     if (token === null && !anonymous.takeIfAny(1, performance.now())) {
@@ -46,7 +46,7 @@ export function addAudit(server: FastifyInstance, authentication: Authentication
   });
 }
 
-/** The query is left out, because a user may have put a token there by mistake. */
+/** Describes where a request came from. The query string is omitted, because it may contain a token by mistake. */
 function originOf({ method, url, ip, headers }: FastifyRequest): object {
   const forwardedFor = headers["x-forwarded-for"]?.toString().slice(-MAX_TEXT_CHARS);
   return { method, path: url.split("?", 1)[0]!.slice(0, MAX_TEXT_CHARS), client: ip, forwardedFor };

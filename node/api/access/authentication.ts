@@ -1,21 +1,21 @@
-// Lets a request through only with a valid token, and a changing request only with one that is not read-only.
+// Admits only requests with a valid token. A request that changes something needs a token that is not read-only.
 
 import type { ServerResponse } from "node:http";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { TokenBucket } from "../../mesh/token-bucket.ts";
 import type { Token, TokenFile } from "./tokens.ts";
 
-/** The limit is for all clients together, because behind an ingress a client can claim any address. */
+/** Rate limit for wrong tokens. All clients share it, because behind an ingress a client can claim any address. */
 const WRONG_TOKENS = { perSecond: 1, burst: 50 };
-/** A response that is still open, such as the stream of events, is ended this long after its token was revoked. */
+/** Open responses, such as the event stream, recheck their token at this interval and end if it was revoked. */
 const RECHECK_MS = 5000;
 
-/** Basic makes a browser ask for the token, which it takes as the password. */
+/** The `Basic` challenge makes a browser show a login prompt, where the user enters the token as the password. */
 const CHALLENGES = ['Bearer realm="loadswarm"', 'Basic realm="loadswarm", charset="UTF-8"'];
 const HINT =
   "give the token with --token-file FILE or LOADSWARM_TOKEN, as `Authorization: Bearer TOKEN`, or as the password in a browser";
 
-/** A route with this `config` reads something that only those who may publish should see. */
+/** Route `config` that refuses read-only tokens, for data that only users who may publish should see. */
 export const NOT_FOR_READ_ONLY: object = { isRestricted: true };
 
 export class Authentication {
@@ -41,8 +41,8 @@ export class Authentication {
     const presented = tokenIn(request.headers.authorization);
     if (presented === null) return refuse(reply, 401, "this API needs a token", HINT);
     const token = await this.#tokens.find(presented);
-    // Beyond the limit a short token is refused even if it is right, or guessing would go on at full speed. A long one
-    // cannot be guessed and still passes, so that wrong attempts cannot keep anyone from stopping a run.
+    // Over the rate limit, refuse a short token even if it is right, or guessing could continue at full speed. A long
+    // token cannot be guessed and is still accepted, so that wrong attempts cannot keep anyone from stopping a run.
     const nowMs = performance.now();
     const mayBeGuess = token === null || token.isShort;
     if (mayBeGuess && !this.#wrong.takeIfAny(1, nowMs))
@@ -70,7 +70,7 @@ export function isChange({ method }: FastifyRequest): boolean {
   return method !== "GET" && method !== "HEAD";
 }
 
-/** Reads a bearer token (RFC 6750), or the password of Basic (RFC 7617), whose user name stands in for an empty one. */
+/** Reads a bearer token (RFC 6750) or a Basic password (RFC 7617). If the password is empty, uses the user name. */
 function tokenIn(authorization = ""): string | null {
   const [, scheme, value] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
   if (value === undefined) return null;

@@ -8,7 +8,7 @@ import { invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
-/** Certificates are renewed days before they expire, so a shorter interval would gain nothing. */
+/** How often the certificate files are reread. Certificates are renewed days before they expire, so this is enough. */
 const RENEW_MS = 60_000;
 const HINT = "give the certificate chain and its unencrypted private key, each in PEM";
 
@@ -19,7 +19,7 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** Throws CONFIG_INVALID. */
+/** Reads the certificate and its key, and checks that they match. Throws CONFIG_INVALID. */
 export async function readCertificate({ certFile, keyFile }: Files): Promise<Certificate> {
   const pair = { cert: await readPem(certFile, "--api-cert"), key: await readPem(keyFile, "--api-key") };
   try {
@@ -31,7 +31,7 @@ export async function readCertificate({ certFile, keyFile }: Files): Promise<Cer
   }
 }
 
-/** Reads the files again from time to time, until the server closes. An unusable pair leaves the last one in use. */
+/** Rereads the certificate and key until the server closes. If the new pair is unusable, the old pair stays in use. */
 export function keepRenewing(server: Server, files: Files, first: Certificate, log: Logger, everyMs = RENEW_MS): void {
   let current = first;
   const renew = async () => {

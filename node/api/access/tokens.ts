@@ -18,13 +18,13 @@ export interface Token {
   readonly name: string;
   readonly isReadOnly: boolean;
   readonly isShort: boolean;
-  /** Tokens are compared by their hashes, whose length is the same for all. */
+  /** The token's SHA-256. Hashes are compared instead of tokens, because `timingSafeEqual` needs equal lengths. */
   readonly digest: Buffer;
 }
 
 export interface ParsedTokens {
   readonly tokens: readonly Token[];
-  /** Each problem names a line that was left out, and never quotes it. */
+  /** One message for each invalid line. A message never quotes the line, which may contain a token. */
   readonly problems: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function parseTokens(text: string): ParsedTokens {
   return { tokens, problems };
 }
 
-/** Returns the valid token of the given name, or else the first one that may change things, or else the first one. */
+/** Returns the token named `preferredName`, or else the first token that is not read-only, or else the first token. */
 export function chooseToken(text: string, preferredName: string): string | null {
   const { tokens } = parseTokens(text);
   const chosen =
@@ -56,7 +56,7 @@ function wordsOf(line: string): string[] | null {
 }
 
 function readLine([name, token, ...marks]: readonly string[], earlier: readonly Token[]): Token | string {
-  // Otherwise `TOKEN read-only` would let the word "read-only" in, and would log the token as its name.
+  // Reject `TOKEN read-only`. Read as `NAME TOKEN`, it would accept "read-only" as a token and log TOKEN as a name.
   if (/^read[-_]?only$|^ro$/i.test(token!)) return `needs a name and a token before "${READ_ONLY}"`;
   if (marks.length > 1 || (marks.length === 1 && marks[0] !== READ_ONLY))
     return `has something other than "${READ_ONLY}" after its token`;
@@ -98,7 +98,7 @@ export class TokenFile {
     return file;
   }
 
-  /** Returns the token's entry, or null. The time that this takes does not depend on which token matches, or how far. */
+  /** Returns the matching token, or null. The comparison takes constant time, so that timing reveals nothing. */
   async find(presented: string): Promise<Token | null> {
     await this.#refresh();
     const digest = digestOf(presented);
@@ -110,8 +110,8 @@ export class TokenFile {
   }
 
   /**
-   * Reads the file for every request, because a watcher misses the links that Kubernetes swaps. A file that has become
-   * unreadable admits nobody, since the operator may have removed it to revoke its tokens.
+   * Rereads the file on every request, because a file watcher misses the symlink swaps of Kubernetes. If the file has
+   * become unreadable, no token is accepted, since the operator may have removed the file to revoke the tokens.
    */
   async #refresh(): Promise<void> {
     try {

@@ -40,7 +40,7 @@ async function bundle(): Promise<Map<string, Asset>> {
     logLevel: "silent",
     jsx: "automatic",
     jsxImportSource: "preact",
-    // An installed package has no tsconfig.json for the console's own to extend.
+    // Ignore the console's tsconfig.json, because the file that it extends is not in an installed package.
     tsconfigRaw: {},
   });
   const entries = outputFiles.map(async ({ path, contents }) => {
@@ -55,7 +55,7 @@ async function bundle(): Promise<Map<string, Asset>> {
   return new Map(await Promise.all(entries));
 }
 
-/** The paths have no hash, because behind a load balancer the page and its script may come from different releases. */
+/** Asset paths have no content hash: behind a load balancer, page and script may come from different releases. */
 export function assetRoutes(server: FastifyInstance): void {
   for (const [extension, type] of Object.entries(TYPES))
     server.get(`/console/main${extension}`, { schema: { hide: true } }, async ({ headers }, reply) => {

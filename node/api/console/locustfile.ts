@@ -1,4 +1,4 @@
-// Defines the routes of the form that starts the locustfile of `loadswarm locust`. No other agent has them.
+// Defines the routes of the console form that starts a locustfile. Only the agent of `loadswarm locust` has them.
 
 import type { FastifyInstance } from "fastify";
 import * as v from "valibot";
@@ -24,7 +24,7 @@ export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHan
     if (!filled.success) throw usageError("the body is not the console's form", "reload the page");
     const key = idempotencyKeyOf(request);
     if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
-    // The console keeps its key until a start has succeeded, and the user may change the form meanwhile.
+    // Include the form in the key: the console reuses its key until a start succeeds, even if the form has changed.
     const attempt = JSON.stringify([key, filled.output]);
     const starting = runsByKey.getOrInsertComputed(attempt, () => handler.start(filled.output));
     starting.catch(() => runsByKey.delete(attempt));

@@ -1,4 +1,4 @@
-// Defines the route that tells the console how the swarm is, and what its user may do.
+// Defines the route that tells the console the state of the swarm, and what the user is allowed to do.
 
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Agent } from "../../agent/agent.ts";
@@ -35,9 +35,9 @@ export function statusRoute(
   });
 }
 
-/** Even the validation of a script runs its init code, so it needs the same permission as an unsigned run. */
+/** Returns why uploaded scripts are refused, or null. This also applies to validation, which runs the init code. */
 export async function scriptRefusalOf(agent: Agent): Promise<string | null> {
   if (agent.asksOperators) return "it runs only scripts that an operator has signed";
-  // No plan has an empty hash, so the exception for the agent's own --publish script does not apply.
+  // Pass an empty hash, which matches no plan, so that the exception for the `--publish` script does not apply.
   return (await agent.support()).scripts.refusalOf("");
 }

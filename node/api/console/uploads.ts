@@ -12,7 +12,7 @@ import { idempotencyKeyOf, KEY_HEADERS } from "../idempotency.ts";
 import { publishedBody } from "../runs.ts";
 import { scriptRefusalOf } from "./status.ts";
 
-/** `server` must be a scope of its own, because no body is parsed in it. */
+/** Registers the upload routes. `server` must be a separate Fastify scope, because this removes its body parsers. */
 export function uploadRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", (_request, _body, done) => done(null));
@@ -40,7 +40,7 @@ export function uploadRoutes(server: FastifyInstance, agent: () => Agent): void 
     if (!loaded.ok) return reply.code(422).send({ error: "the run was not started", faults: loaded.faults });
     const published = await agent().publish(loaded.document!, idempotencyKeyOf(request));
     if (published.ok) return reply.code(201).send(publishedBody(agent(), published));
-    // The positions are those in the canonical document, which the user has never seen.
+    // Drop the line and column numbers: they refer to the canonical document, which the user has never seen.
     const faults = published.faults.map(({ message }) => ({ message }));
     return reply.code(422).send({ error: "the run was not started", faults });
   });

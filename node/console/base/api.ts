@@ -1,13 +1,13 @@
-// Calls the API of the agent that served the page. The browser adds the token that the user gave it.
+// Calls the API of the agent that served the page. The browser adds the token that the user entered at login.
 
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import { printableLines } from "../../common/printable.ts";
 
-/** `fetch` refuses a URL with credentials, which a relative one would take over from the address bar. */
+/** Use an absolute URL: a relative URL would inherit credentials from the address bar, which `fetch` refuses. */
 const BASE = new URL("api/v1/", location.origin + location.pathname).href;
 
-/** An agent that has frozen keeps its connections open, so a read must give up by itself. */
+/** GET requests need a timeout, because a frozen agent keeps its connections open. */
 const READ_TIMEOUT_MS = 15_000;
 
 export class ApiError extends Error {
@@ -47,8 +47,8 @@ export async function send<T>(method: string, path: string, body?: BodyInit, sig
 let startKey = newJoinKey();
 
 /**
- * Starts a run and resolves to its id. The key is kept until that succeeds, because an attempt without a response may
- * have started the run, and the user's next click must not start it again.
+ * Starts a run and resolves to its id. The idempotency key is reused until a start succeeds, because a request that got
+ * no response may have started the run, and the user's next click must not start a second run.
  */
 export async function startRun(path: string, upload: FormData | string): Promise<string> {
   const text = await fetchText(path, { method: "POST", body: upload, headers: { "idempotency-key": startKey } });
@@ -56,7 +56,7 @@ export async function startRun(path: string, upload: FormData | string): Promise
   return parsed<{ run: string }>(text).run;
 }
 
-/** Control characters become visible escapes, because the bidirectional ones would reorder the page. */
+/** Parses JSON and escapes the control characters in its strings, because bidirectional ones would reorder the page. */
 export function parsed<T>(text: string): T {
   return JSON.parse(text, (_key, value) => (typeof value === "string" ? printableLines(value) : value));
 }
@@ -65,7 +65,7 @@ export function problemsOf(error: unknown): readonly Diagnostic[] {
   return error instanceof ApiError ? error.problems : [{ message: String(error) }];
 }
 
-/** Returns null for a body that is not the agent's, such as the error page of a proxy. */
+/** Reads the errors in a response body. Returns null if the body is not from the agent, such as a proxy's error page. */
 function problemsIn(text: string): readonly Diagnostic[] | null {
   try {
     const { error, hint, faults } = parsed<{ error?: string; hint?: string; faults?: Diagnostic[] }>(text);

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-/** Returns the link to a view. Views live in the fragment, so that the agent serves one page for all. */
+/** Returns the link to a view. The route is in the URL fragment, so that the agent serves one page for all views. */
 export function linkTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join("/")}`;
 }
@@ -26,7 +26,7 @@ export function useTitle(title: string): void {
   useEffect(() => void (document.title = `${title} · loadswarm`), [title]);
 }
 
-/** Like `useState`, but the value survives a reload. A browser may forbid storage, and then it does not. */
+/** Like `useState`, but the value survives a reload, unless the browser forbids storage. */
 export function useStored<T>(key: string, initial: T, place: "sessionStorage" | "localStorage" = "sessionStorage") {
   const [value, setValue] = useState<T>(() => {
     try {
@@ -40,13 +40,13 @@ export function useStored<T>(key: string, initial: T, place: "sessionStorage" | 
     try {
       window[place].setItem(`loadswarm.${key}`, JSON.stringify(next));
     } catch {
-      // The value still lasts as long as its component.
+      // Storage is unavailable, so the value lasts only as long as the component.
     }
   };
   return [value, store] as const;
 }
 
-/** Returns whether the page is dark, and a function that switches. Until then, the page follows the system. */
+/** Returns whether the theme is dark, and a function that toggles it. The default is the system's colour scheme. */
 export function useTheme(): [isDark: boolean, toggle: () => void] {
   const [chosen, choose] = useStored("theme", "system", "localStorage");
   const [system] = useState(() => matchMedia("(prefers-color-scheme: dark)"));

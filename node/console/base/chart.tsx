@@ -1,4 +1,4 @@
-// Draws lines over the time of a run with uPlot, together with marks for events and bands for troubled intervals.
+// Draws a run's time series with uPlot, with marks for events and shaded bands for intervals that had problems.
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";

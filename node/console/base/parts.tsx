@@ -53,7 +53,7 @@ export function Tabs({ label, tabs }: { label: string; tabs: readonly Tab[] }): 
 interface ProblemsProps {
   readonly problems: readonly Diagnostic[];
   readonly tone?: Tone;
-  /** With this function, each position is a button. */
+  /** If set, each line and column number is shown as a button that calls this function. */
   readonly goTo?: ((line: number, column: number) => void) | undefined;
 }
 

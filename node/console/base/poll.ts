@@ -1,12 +1,12 @@
-// Keeps a resource of the API fresh. Every request stands alone, so any agent behind a load balancer may answer it.
+// Polls an API resource. The requests are stateless, so any agent behind a load balancer may answer them.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, fetchText, parsed } from "./api.ts";
 
-/** A large response costs the agent more, so each of this many characters adds a second to the interval. */
+/** The poll interval grows by a second for every this many characters, since a large response costs the agent more. */
 const CHARS_PER_EXTRA_SECOND = 100_000;
 const RETRY_MS = 1500;
-/** The interval of a resource that has come to rest doubles up to this. */
+/** While a resource stays unchanged and `isAtRest` holds, the poll interval doubles up to this limit. */
 const MAX_INTERVAL_MS = 20_000;
 
 export interface Polled<T> {
@@ -54,7 +54,7 @@ export function usePoll<T>(
         error = new ApiError(0, [{ message: "the response is not an agent's" }]);
       }
       setState({ value, error, path });
-      // Each request with a rejected token makes the browser ask for another.
+      // Stop polling after a 401, because each rejected request makes the browser show its login prompt again.
       if (error?.status !== 401) timer = setTimeout(poll, error === null ? delayMs : RETRY_MS);
     };
     refresh.current = () => void poll();

@@ -6,7 +6,7 @@ import { printable } from "../../common/printable.ts";
 import { number } from "../../summary/words.ts";
 
 const PAGE_ROWS = 50;
-/** A shorter table can be read at a glance and has no filter. */
+/** A table with fewer rows than this has no filter field, because it can be read at a glance. */
 const MIN_FILTERED_ROWS = 12;
 const COLLATOR = new Intl.Collator("en", { numeric: true });
 

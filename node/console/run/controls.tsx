@@ -18,7 +18,7 @@ function scalesBy({ scenarios }: Summary): keyof typeof LABELS | null {
   return hasRate ? (hasVus ? "factor" : "rate") : hasVus ? "vus" : null;
 }
 
-/** Users start and stop at this rate per second until the user gives another. */
+/** The initial value of the spawn rate field: how many VUs start or stop per second. */
 const DEFAULT_SPAWN_RATE = 10;
 
 function levelOf({ series, current = series.at(-1), changes }: Summary, by: keyof typeof LABELS): string {

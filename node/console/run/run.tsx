@@ -138,7 +138,7 @@ function Title({ summary }: { summary: Summary }): VNode {
   );
 }
 
-/** A change of the load is left out, because the charts mark it. */
+/** Shows the run's warnings, except for load changes, which the charts already mark. */
 function Warnings({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode | null {
   const warnings = bannerOf(summary).warnings.filter(({ topic }) => topic !== "load changed");
   const failure = failuresLink === null ? undefined : summary.failures?.[0];

@@ -11,7 +11,7 @@ import { number } from "../../summary/words.ts";
 import { Bar, Empty, Notice } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";
 
-/** An endpoint's part of the current rate is its part of the requests within this time. */
+/** An endpoint's share of the current rate is estimated from its share of the requests in this many seconds. */
 const WINDOW_S = 5;
 
 interface Endpoint {
@@ -34,7 +34,7 @@ export function useEarlier(summary: Summary | null): Summary | null {
 }
 
 function endpointsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
-  // Summaries are gathered at uneven times, so their difference only divides the rate that the series has measured.
+  // Summaries arrive at uneven times, so take the total rate from the series, and only its split from their difference.
   const part = (field: "requests" | "failed") => {
     const total = field === "requests" ? "total" : "failed";
     const [rate, all] = [currentOf(summary, field), summary.requests[total] - (earlier?.requests[total] ?? 0)];

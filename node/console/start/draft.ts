@@ -3,16 +3,16 @@
 import { useState } from "preact/hooks";
 import { useStored } from "../base/browser.ts";
 
-/** A larger file is data or a library, and would make the editor slow. */
+/** Larger files are not opened in the editor: they are data or libraries, and would make the editor slow. */
 const MAX_EDITED_BYTES = 2 ** 20;
 
-/** The agent can tell what a file of another tool is from this many bytes. */
+/** This many bytes from the start of a file are enough for the agent to recognise which other tool it is for. */
 const HEAD_BYTES = 64 * 1024;
 
 const TEST =
   /\bscenarios["']?\s*:|export\s+(default\s+(async\s+)?(function\s*\w*\s*)?\(|(const|let|var)\s+options)|^locust:|^(from|import) locust\b/m;
 
-/** Matches the name and the start of a test that the agent cannot run. The agent says what to do with it. */
+/** Matches the name and first bytes of a test for an unsupported tool. The agent's error then says what to do. */
 const OF_OTHER_TOOL =
   /^.*\.(har|scala|postman_collection\.json)\n|<\w+TestPlan\b|io\.gatling|@gatling\.io|"_postman_id"|\napiVersion:/i;
 
@@ -62,7 +62,7 @@ export interface Draft {
   remove(path: string): void;
 }
 
-/** Files do not fit into the tab's storage, but they outlast a visit to another view. */
+/** The added files. They are too large for session storage, so this variable keeps them while another view is shown. */
 let kept: ReadonlyMap<string, Blob> = new Map();
 
 export const isEditable = (path: string, { size }: Blob): boolean =>
@@ -101,7 +101,7 @@ async function testAmong(files: readonly (readonly [string, Blob])[], current: s
     const text = await textOf(file);
     if (name === current || TEST.test(text)) return { name, text };
   }
-  // Otherwise the console would call the example in the editor valid, and the user would take that for their file.
+  // Also open tests for unsupported tools. Otherwise the example would be reported as valid, misleading the user.
   for (const [name, file] of files) {
     const head = await textOf(file.slice(0, HEAD_BYTES));
     if (OF_OTHER_TOOL.test(`${name}\n${head}`))
@@ -110,7 +110,7 @@ async function testAmong(files: readonly (readonly [string, Blob])[], current: s
   return null;
 }
 
-/** Reads the encodings that the command line reads. */
+/** Decodes a file as UTF-8, UTF-16 or Windows-1252, as the command line does. */
 async function textOf(file: Blob): Promise<string> {
   const bytes = new Uint8Array(await file.arrayBuffer());
   const encoding =

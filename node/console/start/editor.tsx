@@ -43,12 +43,12 @@ export function Editor({ text, faultyLines, area, onInput }: EditorProps): VNode
   );
 }
 
-/** The Tab key is left alone, because it is how a keyboard leaves the editor. */
+/** Repeats the line's indentation on Enter. Tab is not handled, because keyboard users need it to leave the editor. */
 function keepIndentation(event: KeyboardEvent): void {
   if (event.key !== "Enter" || event.isComposing) return;
   const { value, selectionStart } = event.currentTarget as HTMLTextAreaElement;
   const indentation = /^[ \t]*/.exec(value.slice(0, selectionStart).split("\n").at(-1)!)![0];
-  // No other way to insert text keeps the browser's undo history.
+  // `execCommand` is the only way to insert text that keeps the browser's undo history.
   if (indentation !== "" && document.execCommand("insertText", false, `\n${indentation}`)) event.preventDefault();
 }
 

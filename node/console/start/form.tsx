@@ -1,4 +1,4 @@
-// Provides what both ways to start a run share: fields that stand for flags, the upload, and the start itself.
+// Shared parts of the forms that start a run: the fields that correspond to flags, the upload and the start request.
 
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
@@ -80,7 +80,7 @@ export function uploadOf(source: string, options: Options, files: Iterable<reado
   return form;
 }
 
-/** The agent's messages name flags, where the user has filled in fields. */
+/** Replaces the flag names in the agent's error messages with the labels of the form's fields. */
 export function inTermsOfFields(problems: readonly Diagnostic[]): Diagnostic[] {
   const reworded = (text: string) =>
     text.replace(/--([a-z-]+)/g, (flag, name: Name) => (Object.hasOwn(LABELS, name) ? `“${LABELS[name]}”` : flag));

@@ -10,9 +10,9 @@ import { type Draft, EXAMPLES, isEditable, useDraft } from "./draft.ts";
 import { Editor, moveCursor } from "./editor.tsx";
 import * as form from "./form.tsx";
 
-/** Each validation starts a process on the agent, so it waits for a pause in the typing. */
+/** Validation waits for a pause of this length in the typing, because each validation starts a process on the agent. */
 const PAUSE_MS = 500;
-/** Every validation uploads all files again, so each of this many bytes adds a second to the pause. */
+/** The pause grows by a second for every this many bytes, because each validation uploads all files again. */
 const BYTES_PER_EXTRA_SECOND = 10 * 2 ** 20;
 const MAX_LISTED_FILES = 100;
 
@@ -131,7 +131,7 @@ function Files({ draft }: { draft: Draft }): VNode {
   const chosen = async (event: Event): Promise<void> => {
     const input = event.currentTarget as HTMLInputElement;
     await draft.add([...input.files!]);
-    // Otherwise choosing the same file again, after it has changed, would not be noticed.
+    // Clear the input, or choosing the same file again after editing it would fire no event.
     input.value = "";
   };
   return (

@@ -1,4 +1,4 @@
-// Offers the ways to start a run, and says what to do where this console may not start one.
+// Offers the ways to start a run, or explains what to do if this console is not allowed to start runs.
 
 import type { VNode } from "preact";
 import type { Status } from "../../common/console-api.ts";

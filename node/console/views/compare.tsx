@@ -97,7 +97,7 @@ function Side({ name, run, summary }: { name: string; run: string; summary: Summ
 function Overlays({ before, after }: Record<"before" | "after", readonly SeriesPoint[]>): VNode | null {
   const atS = [...new Set([...before, ...after].map(({ t }) => t))].sort((a, b) => a - b);
   if (atS.length === 0) return null;
-  // Runs of different lengths have intervals of different widths, so a point lasts until the next one.
+  // Hold each value until the next point, because runs of different lengths have intervals of different widths.
   const along = (points: readonly SeriesPoint[], value: (point: SeriesPoint) => number | null) =>
     atS.map((at) => {
       const point = at > (points.at(-1)?.t ?? -1) ? undefined : points.findLast(({ t }) => t <= at);

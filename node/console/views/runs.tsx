@@ -24,7 +24,7 @@ export interface RunEntry {
   readonly p95?: number;
 }
 
-/** The list begins with this many runs. The second number is the most that an agent lists. */
+/** The list first shows `FIRST_RUNS` runs. `MAX_RUNS` is the most that an agent returns. */
 const [FIRST_RUNS, MAX_RUNS] = [100, 5000];
 
 export const isActive = ({ state }: RunEntry): boolean => state === "scheduled" || state === "running";

@@ -31,11 +31,11 @@ interface Members {
   readonly members: readonly Member[];
 }
 
-/** A smaller swarm has no map, because its table says more. */
+/** The map is shown from this many members on. For a smaller swarm, the table is more informative. */
 const MIN_MAPPED = 13;
 const MAX_LARGE_SQUARES = 400;
 
-/** The gravest condition comes first. */
+/** Maps each condition of a member to its colour, the most serious condition first. */
 const CONDITIONS = {
   unreachable: "bad",
   "at its limit": "warn",
@@ -75,7 +75,7 @@ export function Swarm(): VNode {
   const loads = usePoll<Summary>(running === undefined ? null : `${runPath(running.run)}?tablesAt=1e9`, 2000).value
     ?.members;
   useTitle("Swarm");
-  // Thousands of squares are compared again only when the members or their loads have changed.
+  // The map can have thousands of squares, so render it again only when the members or their loads change.
   const view = useMemo(() => {
     const byId = new Map(loads?.map((entry) => [entry.id, entry]));
     return value && <Overview {...value} members={value.members.map((one) => ({ ...one, ...byId.get(one.id) }))} />;

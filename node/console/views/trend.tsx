@@ -29,7 +29,7 @@ export function Trend({ plan }: { plan: string }): VNode {
   useEffect(() => {
     let isWanted = ids !== undefined;
     const load = async (): Promise<void> => {
-      // One request at a time spares the agent, which may have to gather each summary. The listed id makes the link.
+      // Fetch one at a time, since the agent may have to gather each summary. Keep the listed id, which links need.
       for (const run of ids ?? [])
         if (isWanted && !known.current.has(run))
           known.current.set(run, { ...(await send<Summary>("GET", runPath(run))), run });

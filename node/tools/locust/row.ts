@@ -1,4 +1,4 @@
-// The row of locustfiles, which real Locust runs in Python processes.
+// The entry in the table of tools for locustfiles, which Locust itself runs in Python processes.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

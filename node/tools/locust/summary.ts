@@ -10,7 +10,7 @@ import { INTERNAL_PREFIX, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { BOUNDS, type SketchData } from "../../metrics/sketch.ts";
 import type { LocustPlan } from "./plan/types.ts";
 
-/** A value in a bucket is on average this much below the bucket's upper bound. */
+/** Multiplying a sketch bucket's upper bound by this gives the middle of the bucket. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
 export function locustOf({ readings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {

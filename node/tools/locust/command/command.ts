@@ -20,14 +20,14 @@ import { MaxWait } from "./max-wait.ts";
 import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
-/** Locust sends the requests itself, so they cannot be traced. */
+/** The tracing flags do not apply, because Locust sends the requests itself. */
 const APPLICABLE = SWARM_FLAGS.filter((spec) => !TRACE.some((other) => other === spec));
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, MASTER_KIND, ENV];
 
 export async function command(argv: readonly string[], io: Io): Promise<number> {
-  // A worker would wait for its master before Locust has read all options.
+  // Refuse --master and --worker before starting Locust: a worker would wait for its master before reading all options.
   for (const dest of ["master", "worker"]) if (argv.includes(`--${dest}`)) checkOptions({ [dest]: true }, io);
-  // Python needs these two before the file can say which flags are its own.
+  // Parse --python and --env first: they are needed to load the locustfile, which may define further flags.
   const early = { python: { type: "string" }, env: { type: "string", multiple: true } } as const;
   const { values } = parseArgs({ args: [...argv], options: early, strict: false });
   const python = findPython(typeof values.python === "string" ? values.python : undefined, io.env);
@@ -46,7 +46,7 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   return await run(main, started, destination, io);
 }
 
-/** Locust prints its own options first, if it is installed. */
+/** Prints the help. Locust prints its own options first, if it is installed. */
 async function help(main: LocustMain, io: Io): Promise<number> {
   await main.started.catch(() => io.stdout.write("Usage: loadswarm locust [options of Locust] [UserClass ...]\n"));
   io.stdout.write(
@@ -64,7 +64,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   const { values } = destination;
   checkOptions(options, given);
   const isLocal = destination.command === "run";
-  // Locust too reads --expect-workers only on a master that waits for other machines.
+  // Ignore --expect-workers in a local run. Locust also reads it only on a master that waits for other machines.
   const minAgents = isLocal ? null : (destination.values["min-agents"] ?? options.expect_workers ?? null);
   const processes = options.processes || 1;
   const isOneProcess = isLocal && destination.values.agents === 1 && processes === 1;
@@ -77,7 +77,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   const source = relative(".", inspection.locustfiles[0]!);
   if (values["dry-run"]) return launch(destination, source, {}, given, { load });
   checkOutputs(options, inspection.files, given);
-  // Locust keeps stdout for --json and for what the file prints.
+  // Send our own output to stderr, because Locust reserves stdout for --json and for what the locustfile prints.
   const io = values.junit === "-" || values.markdown === "-" ? given : { ...given, stdout: given.stderr };
   const reporter = new Reporter(main, isOneProcess, io);
   const workers = isLocal && processes > 1 ? { workers: Math.max(processes, destination.values.workers ?? 1) } : {};

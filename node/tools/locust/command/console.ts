@@ -74,12 +74,12 @@ export async function serveConsole(
   return runs.incompleteCode ?? code;
 }
 
-/** As in Locust, there is one run at a time, and the reports at the end are about the last. */
+/** Starts the console's runs. As in Locust, only one runs at a time, and the final reports cover the last run. */
 class Runs {
   swarm: LocalSwarm | null = null;
   /** Resolves when the latest run has ended. */
   ended: Promise<void> = Promise.resolve();
-  /** The exit code of the latest run if it did not send its load. */
+  /** The exit code of the latest run if that run failed to send its load, otherwise null. */
   incompleteCode: number | null = null;
   #isBusy = false;
   readonly #values: Values;
@@ -170,7 +170,7 @@ function filledIn(settings: Written, { fields, classes, options }: FilledLocustF
   };
 }
 
-/** The files are inspected again, because their shape and their classes may depend on what the form says. */
+/** Builds the plan for a submitted form. Inspects the files again, as their shape and classes may depend on the form. */
 async function load({ inspection }: Started, settings: Written, values: Values, io: Io): Promise<Loaded> {
   const file = inspection.locustfiles;
   const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);

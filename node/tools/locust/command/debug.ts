@@ -13,14 +13,14 @@ import type { Plan } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
-/** Locust picks tasks at random, so one would show little. */
+/** The number of tasks that each user runs. Locust picks tasks at random, so a single task would show little. */
 const TASKS = 5;
-/** Waits are skipped, so only a task that never ends takes this long. */
+/** Wait times are skipped, so only a task that never ends reaches this timeout. */
 const TIMEOUT_MS = 600_000;
 
 interface Message {
   readonly start: string;
-  /** The names and values alternate. */
+  /** A flat list: name, value, name, value and so on. */
   readonly headers: readonly string[];
   /** The body is in base64. */
   readonly body: string;

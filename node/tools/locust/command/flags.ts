@@ -1,4 +1,4 @@
-// Says what loadswarm does with Locust's options, which Locust itself has read from flags, variables and files.
+// Maps Locust's options to loadswarm's settings. Locust has already read them from flags, variables and config files.
 
 import type { PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { warn } from "../../../cli/warnings.ts";
@@ -7,7 +7,7 @@ import type { Io } from "../../../common/io.ts";
 import type { OwnOption } from "../../../common/locust-form.ts";
 import type { Written } from "../loader/inspection.ts";
 
-/** These have the names of Locust's `parsed_options`. One that has its default is absent, and times are in seconds. */
+/** The fields of Locust's `parsed_options`. Options with their default value are absent, and times are in seconds. */
 export interface Options {
   readonly host?: string;
   readonly num_users?: number;
@@ -34,7 +34,7 @@ export interface Options {
 const NO_MASTER = "this command is the master, and reaches its workers through their agents";
 const ON_LOOPBACK = "the console of this command listens on loopback; for others, run `loadswarm agent` with";
 
-/** Every other option is honoured. The keys are the names in `parsed_options`. */
+/** The Locust options that are refused or have no effect, by their names in `parsed_options`. All others work. */
 export const NOT_HONOURED: Readonly<Record<string, PeerFlag>> = {
   master: { name: "master", refused: "replace it with --to URL, the address of any agent" },
   worker: {
@@ -54,12 +54,12 @@ export const NOT_HONOURED: Readonly<Record<string, PeerFlag>> = {
   build_path: { name: "build-path", noEffect: "the console takes the place of Locust's web interface" },
 };
 
-/** The processes that run the users get these too, because they act on them or because locustfiles read them. */
+/** Options that are also passed to the processes that run the users, where Locust or the locustfile reads them. */
 const PASSED_ON = ["config_users", "equal_weights", "exit_code_on_error", "csv_prefix", "html_file", "profile", "otel"];
 
 /** @throws LoadswarmError USAGE for an option that is refused */
 export function checkOptions(options: Options, io: Pick<Io, "stderr">): void {
-  // A shared locust.conf may have settings for the web interface, which a run without one does not use.
+  // Ignore web interface settings in a headless run, because a shared locust.conf may contain them.
   const isUsed = (dest: string): boolean => !(isHeadless(options) && /^(web|tls|build)_/.test(dest));
   const given = Object.entries(NOT_HONOURED).filter(([dest]) => options[dest] !== undefined && isUsed(dest));
   for (const [, flag] of given)
@@ -73,7 +73,7 @@ export function isHeadless(options: Options): boolean {
   return options["headless"] === true && options["headful"] !== true;
 }
 
-/** Returns the plan's key `locust`, without what the loader adds. */
+/** Returns the `locust` section of the plan, without the fields that the loader adds later. */
 export function settingsOf(options: Options, own: readonly OwnOption[], hasShape: boolean): Written {
   const { num_users: users = 1, run_time: runTime, stop_timeout: stopTimeout } = options;
   const spawnRate = options.spawn_rate ?? options.hatch_rate ?? 1;
@@ -84,7 +84,7 @@ export function settingsOf(options: Options, own: readonly OwnOption[], hasShape
     excludeTags: options["exclude_tags"],
     users,
     spawnRate,
-    // As in Locust, only the shape ends a run that has one.
+    // As in Locust, the run time is ignored if the locustfile has a `LoadTestShape`.
     duration: runTime && !hasShape ? `${runTime}s` : undefined,
     stopTimeout: stopTimeout ? `${stopTimeout}s` : undefined,
     resetStats: options["reset_stats"],
@@ -99,7 +99,7 @@ export function settingsOf(options: Options, own: readonly OwnOption[], hasShape
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 }
 
-/** Locust 1.1 has `--step-load` where later versions have shapes. */
+/** Converts `--step-load` of Locust 1.1 into a load shape, which replaced that flag in later versions. */
 function stepsOf({ step_time: seconds, step_users: step = 1 }: Options, users: number, spawnRate: number): unknown {
   if (seconds === undefined) return undefined;
   const changeAt = (_: unknown, i: number) => ({ at: i * seconds, users: Math.min(users, (i + 1) * step), spawnRate });

@@ -1,5 +1,5 @@
-// Holds the Python process in which Locust's own `main` reads the command line and reports the results (command.py),
-// or the one that is only a master (master_job.py).
+// Manages the command's Python process. In command.py that process runs Locust's own `main`, which parses the command
+// line and reports the results. In master_job.py it acts only as Locust's master.
 
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
@@ -12,14 +12,14 @@ import type { MasterKind } from "../plan/types.ts";
 import { errorOfFault, type Fault, pythonCommand } from "../runtime/python.ts";
 import type { Options } from "./flags.ts";
 
-/** What Locust knows when it is about to start its runner. */
+/** The parsed options and the loaded locustfiles, which Locust sends just before it would start its runner. */
 export interface Started {
   readonly options: Options;
   readonly ownOptions: readonly OwnOption[];
   readonly inspection: Inspection;
 }
 
-/** `workers` is the number of processes that the present agents will start. */
+/** Settings for the master. `workers` is the total number of processes that the current agents will start. */
 export interface MasterJob {
   readonly kind: MasterKind;
   readonly workers: number;
@@ -43,9 +43,9 @@ export class LocustMain implements Disposable {
   /** Resolves to the exit code if Locust ends without a run, as it does for `--list` or a wrong flag. */
   readonly started: Promise<Started | number>;
   readonly exited: Promise<number>;
-  /** This is called when a listener of the file stops the runner. */
+  /** Called when an event listener in the locustfile stops the runner. */
   onStop: () => void = () => {};
-  /** This is called with each message of the master to a worker. */
+  /** Called for each message that the master sends to a worker. */
   onPost: (member: string, letter: Letter) => void = () => {};
   readonly #process: MessageProcess<Message>;
   #isResumed = false;
@@ -72,20 +72,20 @@ export class LocustMain implements Disposable {
       const hint = `Check that ${python} is Python 3.8 or later, and that the file runs under Locust.`;
       if (code === null) started.reject(new CannotLoad("PLAN_INVALID", `Locust did not start: ${why}`, hint));
       else started.resolve(code);
-      // Without its reports a run is of no use. Locust also ends if a listener of `init` fails.
+      // Stop the run when Locust exits, for example after an `init` listener fails, since there would be no reports.
       this.onStop();
       return code ?? EXIT.internal;
     });
     this.started = started.promise;
   }
 
-  /** Lets `main` go on, which then opens its files and prints its tables. */
+  /** Lets Locust's `main` continue after loading. It then opens its output files and prints its tables. */
   resume(firesEvents: boolean, master: MasterJob | null): void {
     if (!this.#isResumed) this.send({ firesEvents, master });
     this.#isResumed = true;
   }
 
-  /** A report has all results so far, so it replaces one that Locust has had no time to read. */
+  /** Sends a message to Python. Reports are cumulative, so a new report replaces one that Locust has not read yet. */
   send(message: Readonly<Record<string, unknown>>): void {
     this.#process.send(message, message["type"] === "report" ? "report" : undefined);
   }

@@ -1,4 +1,4 @@
-// Gives up on a run whose agents have not come within `--expect-workers-max-wait`.
+// Stops a run if too few agents have joined within `--expect-workers-max-wait`.
 
 import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
 import type { Io } from "../../../common/io.ts";
@@ -16,7 +16,7 @@ export class MaxWait {
     this.#io = io;
   }
 
-  /** Returns `companion` with the watch added to it. */
+  /** Starts the timer, and returns `companion` wrapped so that it notices when the run has started. */
   watch(source: RunSource, companion: Companion): Companion {
     if (this.#seconds <= 0) return companion;
     let isWaiting = true;
@@ -27,7 +27,7 @@ export class MaxWait {
       this.#io.stderr.write(`Gave up waiting for workers to connect: ${members.length} of ${this.#agents} agents\n`);
       await source.stop();
     };
-    // If the swarm cannot be reached, the follower says so.
+    // Ignore errors: the code that follows the run already reports an unreachable swarm.
     setTimeout(() => void check().catch(() => {}), 1000 * this.#seconds).unref();
     return {
       ...companion,

@@ -10,8 +10,8 @@ import { exitCode } from "../../../summary/exit-code.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
 
 /**
- * Returns true if Locust's exit code applies. Locust ends in the same way whether the time was up or a person stopped
- * it. A file that gives up with a code of its own before any user starts has said why no load was sent.
+ * Returns true if the command should exit with Locust's exit code: the run reached its end or a person stopped it,
+ * which Locust treats alike, or the locustfile set its own exit code before any user started.
  */
 export function isComplete(summary: Summary): boolean {
   const code = exitCode(summary);
@@ -20,15 +20,15 @@ export function isComplete(summary: Summary): boolean {
 }
 
 export class Reporter {
-  /** This is set before the run if its processes are workers. */
+  /** Set before the run if the processes that run the users are Locust workers. */
   master: MasterJob | null = null;
   readonly #main: LocustMain;
   readonly #isOneProcess: boolean;
   readonly #io: Io;
 
   /**
-   * If one process runs all users, it fires `quitting` itself, because listeners read what the users have left in the
-   * file's variables. Otherwise `main` fires `init` and `quitting`, as Locust's master does.
+   * With `isOneProcess`, the process that runs the users fires `quitting` itself, because listeners read state that the
+   * users left in the locustfile's variables. Otherwise Locust's `main` fires `init` and `quitting`, like a master.
    */
   constructor(main: LocustMain, isOneProcess: boolean, io: Io) {
     this.#main = main;
@@ -36,7 +36,7 @@ export class Reporter {
     this.#io = io;
   }
 
-  /** Locust's tables take the place of the progress display, and its log that of ours. */
+  /** Options that replace loadswarm's progress display and log output with Locust's tables and log. */
   get followOptions(): Partial<FollowOptions> {
     const main = this.#main;
     return {
@@ -62,7 +62,7 @@ export class Reporter {
       end: async (summary) => {
         await messages?.close(summary !== null);
         main.send({ type: "ended" });
-        // If the swarm is lost, the reports have what was known until then.
+        // The swarm is unreachable, so write the reports now with the results received so far.
         if (summary === null) await this.end();
       },
     };

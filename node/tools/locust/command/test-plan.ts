@@ -1,4 +1,4 @@
-// Makes the plan of what Locust has read from its command line.
+// Builds a plan from the options that Locust has parsed from its command line.
 
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
@@ -30,7 +30,7 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
   return { ...loaded, kind: "locust", hasCode: true };
 }
 
-/** Locust would notice a file that it cannot write only after the run. @throws LoadswarmError USAGE */
+/** Checks that the output files are writable, which Locust would notice only after the run. Throws USAGE. */
 export function checkOutputs(options: Options, inputs: readonly string[], io: Io): void {
   const { csv_prefix: csv, html_file: html, json_file: json } = options;
   const outputs = [

@@ -7,7 +7,7 @@ import { isLocustfile } from "../plan/file-name.ts";
 
 export function isForLocust(input: Input): boolean {
   if (isLocustfile(input.name)) return true;
-  // Other plans are spared the time that parsing them twice would take.
+  // Search the text first, so that plans without a `locust` key are not parsed twice.
   if (!/\blocust["']?\s*:/.test(input.text())) return false;
   const { value } = readYaml(input.text());
   return isMap(value) && value["locust"] !== undefined;

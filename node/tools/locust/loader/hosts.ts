@@ -5,8 +5,8 @@ import { readTarget } from "../../../plan/protocols/protocols.ts";
 import type { UserClass } from "./inspection.ts";
 
 /**
- * Returns the plan's targets. As in Locust, a host may be any text, from which the tasks then build whole URLs.
- * `flag` is how the user gives a host.
+ * Returns the plan's targets. As in Locust, a host may be any text, because tasks can build whole URLs from it. `flag`
+ * is the option to suggest if a host is missing.
  * @throws LoadswarmError USAGE if an HTTP user has no host
  */
 export function targetsOf(classes: readonly UserClass[], given: string | undefined, flag: string): string[] {

@@ -1,4 +1,4 @@
-// Has real Locust import the locustfiles in the user's Python, to learn their classes, their shape and their files.
+// Imports the locustfiles with Locust in the user's Python, to find their user classes, load shape and other files.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
@@ -6,13 +6,13 @@ import type { Context } from "../../../loader/source.ts";
 import type { MasterKind } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
-/** A file may load a model or a large table while it is imported. An upload has two minutes in all. */
+/** Importing a locustfile may load a model or a large table. This stays below the two minutes allowed for an upload. */
 const TIMEOUT_MS = 100_000;
 
-/** On an agent, Python gets only these of the process's variables. */
+/** The only environment variables that Python inherits when an agent inspects a locustfile. */
 const VARIABLES_ON_AGENT = ["PATH", "LANG"];
 
-/** The plan's key `locust`, as it is written. */
+/** The `locust` section of a plan, as the user wrote it. */
 export interface Written {
   readonly file?: string | readonly string[];
   readonly host?: string;
@@ -28,7 +28,7 @@ export interface UserClass {
   readonly needsHost: boolean;
 }
 
-/** All paths are absolute. */
+/** What Python found out by importing the locustfiles. All paths are absolute. */
 export interface Inspection {
   readonly locustfiles: readonly string[];
   readonly files: readonly string[];
@@ -36,13 +36,13 @@ export interface Inspection {
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;
-  /** The files read the variables with these names, and maybe those whose names begin with these prefixes. */
+  /** The environment variables that the locustfiles read: exact `names`, and `prefixes` of names that they may read. */
   readonly variables: { readonly names: readonly string[]; readonly prefixes: readonly string[] };
-  /** This is null if the files use nothing of a distributed Locust. */
+  /** What the locustfiles expect of a master. Null if they use none of Locust's distributed features. */
   readonly master: { readonly kind: MasterKind; readonly names: readonly string[] } | null;
 }
 
-/** `files` are absolute. @throws LoadswarmError if Python, Locust or the files cannot be loaded */
+/** Inspects `files`, which are absolute paths. Throws a LoadswarmError if Python, Locust or a file cannot be loaded. */
 export async function inspect(
   files: readonly string[],
   settings: object & Pick<Written, "env">,
@@ -56,7 +56,7 @@ export async function inspect(
   const inherited = origin === "user" ? env : Object.fromEntries(VARIABLES_ON_AGENT.map((name) => [name, env[name]]));
   const own = Object.entries(settings.env ?? {}).map(([name, value]) => [name, String(value)]);
   return runPythonJob<Inspection>({
-    // The process that loads an upload may not look for files, and the agent has already found its Python.
+    // For an upload, use the Python that the agent has found, because the loading process may not search for files.
     python: origin === "upload" ? options.python! : findPython(options.python, env),
     module: "inspect_file",
     cwd,

@@ -1,4 +1,4 @@
-// Makes the plan of inspected locustfiles, with the files that travel to the agents.
+// Builds the plan for inspected locustfiles, including the files that are sent to the agents.
 
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
@@ -14,14 +14,14 @@ import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 
 export interface LoadedLocustfile extends LoadedPlan {
-  /** What a locustfile expects of a master. The plan says so only once a command has become that master. */
+  /** What the locustfile expects of a master. It is added to the plan only when a command acts as that master. */
   readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
 }
 
 const CERTIFICATE_VARIABLES = ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
 
 export interface Draft {
-  /** The document, whose `locust` still lacks what the inspection gives. */
+  /** The plan document. Its `locust` section does not have the results of the inspection yet. */
   readonly document: { readonly locust: Written; readonly [key: string]: unknown };
   readonly cwd: string;
   /** The absolute paths that `include` names. */
@@ -29,7 +29,7 @@ export interface Draft {
   /** The flag with which the user gives a host. */
   readonly hostFlag: string;
   readonly maxFilesBytes?: number | undefined;
-  /** The variables of the user. A file that an agent loads has none. */
+  /** The user's environment variables. Undefined if an agent loads the locustfile. */
   readonly shell?: Variables | undefined;
   /** The value of `--master-kind`. */
   readonly masterKind?: string | null | undefined;
@@ -74,7 +74,7 @@ function masterOf({ master }: Inspection, chosen: string | null): Inspection["ma
   throw new LoadswarmError("USAGE", `--master-kind cannot be ${chosen}`, `Give one of ${MASTER_KINDS.join(", ")}.`);
 }
 
-/** Adds the user's values of the variables that the files read, and that --env does not set. */
+/** Adds the user's values of the environment variables that the locustfiles read, unless --env sets them. */
 function withVariables({ variables }: Inspection, shell: Variables, { env = {} }: Written): Written {
   const matched = Object.keys(shell).filter((name) => variables.prefixes.some((prefix) => name.startsWith(prefix)));
   const read = [...new Set([...variables.names, ...matched])].sort();
@@ -83,7 +83,7 @@ function withVariables({ variables }: Inspection, shell: Variables, { env = {} }
   return { env: { ...picked(systemVariables(shell), names), ...env, [REPLACEABLE]: names.join(" ") } };
 }
 
-/** Returns the warning for a run that no command follows, or null if the file needs no master. */
+/** Returns the warning for a run without a master, such as a detached run, or null if the locustfile needs none. */
 export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   if (master === undefined || master.kind === "events") return null;
   return (
@@ -92,7 +92,7 @@ export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   );
 }
 
-/** Clients open these only when they connect. An absolute path names a file that each agent has itself. */
+/** Returns the CA files that `env` names, which are not opened on import. Absolute paths must exist on each agent. */
 function certificatesOf({ env = {} }: Written, cwd: string): string[] {
   const paths = CERTIFICATE_VARIABLES.map((name) => String(env[name] ?? ""));
   return paths.flatMap((path) => (path === "" || isAbsolute(path) ? [] : filesIn(resolve(cwd, path))));

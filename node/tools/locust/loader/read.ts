@@ -18,7 +18,7 @@ import { settingsOf } from "../plan/types.ts";
 import { inspect, type Written } from "./inspection.ts";
 import { type Draft, noMasterWarning, planOf } from "./plan.ts";
 
-/** These flags change requests, which a locustfile makes itself. Each maps to what to do instead. */
+/** These flags change requests, so they cannot apply to a locustfile. Each value is a hint on what to do instead. */
 const NOT_FOR_LOCUST = {
   rate: "Locust runs users. Give --vus, and pace them with wait_time in the file.",
   tag: "Name the requests in the file, with name=.",
@@ -46,7 +46,7 @@ export const read: Reader = async (input, context) => {
   // The settings are checked before the user's code runs.
   const { plan } = parseOrThrow(JSON.stringify({ name: written["name"], locust }), input.shownName, null);
   const cwd = origin === "agent" ? folder : process.cwd();
-  // A user who uploads a file means it to be there.
+  // Include every uploaded file, because the user uploaded it for the test.
   const included =
     origin === "upload"
       ? filesIn(cwd)

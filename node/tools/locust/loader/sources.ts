@@ -10,7 +10,7 @@ export const sources: readonly Source[] = [
     noun: () => "a locustfile",
     options: [INCLUDE, MASTER_KIND],
     recognises: isForLocust,
-    // The file's own clients read the variables where they run.
+    // The locustfile's HTTP clients read the proxy variables themselves, on the machine where they run.
     proxiesIn: () => ({}),
     module: () => import("./read.ts"),
   },

@@ -1,4 +1,4 @@
-// Converts the key `locust` of a valid document into its settings and the one scenario that stands for the users.
+// Converts the `locust` section of a valid plan into `LocustSettings` and one scenario that represents the users.
 
 import { LIMITS } from "../../../plan/defaults.ts";
 import type { Path, Problem } from "../../../plan/syntax/diagnostics.ts";
@@ -7,7 +7,7 @@ import { formatDuration, ms } from "../../../plan/syntax/units.ts";
 import { executorOf, LOCUST_SCENARIO } from "./ramp.ts";
 import type { LocustPlan, LocustSettings, UsersChange } from "./types.ts";
 
-/** After the stop timeout, `on_stop` and the listeners of `test_stop` have this long before the process is killed. */
+/** After the stop timeout, `on_stop` and the `test_stop` listeners get this long before the process is killed. */
 const CLOSING_MS = 30_000;
 
 type Copied = "cwd" | "pythonPath" | "classes" | "tags" | "excludeTags" | "users" | "spawnRate" | "resetStats";
@@ -69,7 +69,7 @@ export function readLocust(
   };
 }
 
-/** Agents write the files into a folder, which no name may leave. */
+/** Rejects paths that would escape the folder into which agents write the run's files. */
 function checkPaths({ cwd, pythonPath }: LocustSettings, files: readonly string[], problems: Problem[]): void {
   const check = (name: string, path: Path): void => {
     if (/^\/|^[A-Za-z]:|[\\\0]/.test(name) || name.split("/").includes(".."))

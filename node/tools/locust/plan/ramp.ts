@@ -9,7 +9,7 @@ export const LOCUST_SCENARIO = "locust";
 
 type Stage = RampingVusExecutor["stages"][number];
 
-/** Like Locust, this starts the users of one second together, and the first of them at once. */
+/** Builds the executor. As in Locust, each second's users start together, and the first group starts immediately. */
 export function executorOf(changes: readonly UsersChange[], durationMs: number, stopMs: number): RampingVusExecutor {
   const stages: Stage[] = [];
   const hold = (ms: number, target: number): unknown => ms > 0 && stages.push({ durationMs: ms, target });
@@ -26,7 +26,7 @@ export function executorOf(changes: readonly UsersChange[], durationMs: number, 
       Math.ceil(Math.max(0, Math.ceil(Math.abs(users - from) / vus) - 1) * steps.everyMs),
     );
     const ramp = { durationMs: rampMs, target: users, steps };
-    // A ramp that is cut short ends with the users of its last step.
+    // If the next change interrupts the ramp, the ramp ends at the user count that it has reached by then.
     const target = rampMs < leftMs ? users : vusAt({ ...executor, startVUs: from, stages: [ramp] }, rampMs - 0.001);
     if (target !== from) stages.push({ ...ramp, target });
     hold(target === from ? leftMs : leftMs - rampMs, target);

@@ -7,16 +7,16 @@ export interface LocustPlan extends Plan {
   readonly locust?: LocustSettings;
 }
 
-/** The plan must be that of a locustfile. */
+/** Returns the `locust` settings. Call this only for a plan that runs a locustfile. */
 export function settingsOf(plan: LocustPlan): LocustSettings {
   return plan.locust!;
 }
 
 /**
- * What a locustfile expects of a master, by what it uses of Locust (runtime/python/loadswarm_locust/distributed.py).
- * - `events`: it listens to the start and the end of the test, and may have been written for one process.
- * - `runners`: it tells a master from a worker.
- * - `data`: it also divides something among the workers, so the master numbers them and deals them their users.
+ * What a locustfile expects of a master, judged by the Locust features that it uses (see distributed.py).
+ * - `events`: the file listens to the start and the end of the test, and may have been written for one process.
+ * - `runners`: the file checks whether it runs on a master or a worker.
+ * - `data`: the file also divides data among workers, so the master numbers them and spreads the users evenly.
  */
 export const MASTER_KINDS = ["events", "runners", "data"] as const;
 export type MasterKind = (typeof MASTER_KINDS)[number];
@@ -31,7 +31,7 @@ export interface UsersChange {
   readonly classes?: readonly string[];
 }
 
-/** Paths are keys of `Plan.files`, or folders among them. */
+/** The parsed `locust` section of a plan. Each path is a key of `Plan.files`, or a folder that contains such files. */
 export interface LocustSettings {
   readonly files: readonly string[];
   readonly cwd: string;
@@ -44,21 +44,21 @@ export interface LocustSettings {
   readonly excludeTags: readonly string[];
   readonly users: number;
   readonly spawnRate: number;
-  /** This is null if only the shape, the file or a stop ends the run. */
+  /** Null if the run has no time limit, and ends only through its load shape, the locustfile or a stop request. */
   readonly durationMs: number | null;
   readonly stopTimeoutMs: number;
   readonly resetStats: boolean;
-  /** If true, each process fires `quitting` with its own statistics. Otherwise that is left to the command. */
+  /** If true, each process fires Locust's `quitting` event with its own statistics. Otherwise the CLI command fires it. */
   readonly quitting?: boolean;
   /** If this is set, the processes are workers, and the command that follows the run is their master. */
   readonly master?: MasterKind;
-  /** The number of processes on each agent. It is -1 for as many as it allows, and null if the agent decides. */
+  /** The number of processes on each agent: -1 for as many as the agent allows, or null to let the agent decide. */
   readonly processes: number | null;
   readonly logLevel: string;
   /** These values are set on Locust's `parsed_options`. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly env: Readonly<Record<string, string>>;
-  /** A recorded shape is in `changes`. A live one depends on the run, so each agent asks it while the run lasts. */
+  /** A "recorded" load shape is stored in `changes`. A "live" shape depends on the run, so agents call it at run time. */
   readonly shape: "recorded" | "live" | null;
   readonly changes: readonly UsersChange[];
 }

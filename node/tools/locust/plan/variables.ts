@@ -1,25 +1,25 @@
-// Decides which variables a locustfile gets on an agent: those of --env, else the agent's own, else the user's.
+// Chooses a locustfile's environment variables on an agent. --env wins, then the agent's value, then the user's.
 
 import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * This entry of `locust.env` lists the names for which an agent's own value comes first. It is no key of its own,
- * because agents of release 0.4 would refuse that, and can run the file with the user's values.
+ * This entry of `locust.env` lists the variables whose value an agent may replace with its own. It is not a separate
+ * plan key because agents of release 0.4 would reject that. They run the file with the user's values instead.
  */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
 
 /**
- * A worker of Locust has the variables of its machine. These say how that machine reaches the network and whom it
- * trusts, and each Python client follows its own rules for them.
+ * Matches the proxy and CA certificate variables. As on a Locust worker, they come from the machine that runs the
+ * users, and each Python client interprets them by its own rules.
  */
 export const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)$/i;
 
-/** These set up one machine's Python or loadswarm itself, whose variables can hold the token of an agent's API. */
+/** Variables that configure one machine's Python or loadswarm itself. `LOADSWARM_*` may hold an API token. */
 const OF_THE_PROCESS = /^(LOADSWARM_.*|PYTHON.*|(DY)?LD_.*|LC_.*|PATH|HOME|LANG|PWD|TMPDIR|VIRTUAL_ENV)$/;
 
-/** The agent signs in to remote write and OTLP with variables of these families, whatever their names end in. */
+/** Variables with these prefixes always count as secrets, because the agent logs in to remote write and OTLP with them. */
 const OF_THE_OUTPUTS = /^(AWS|AZURE|GOOGLE|OTEL|K6)_/;
 
 export function mayTravel(name: string): boolean {
@@ -27,8 +27,8 @@ export function mayTravel(name: string): boolean {
 }
 
 /**
- * Returns the variables of a plan, with the values of `own` where the plan allows them. Any publisher can name any
- * variable, so one that may hold a secret is withheld unless it is among those that the agent's operator has `shared`.
+ * Returns a plan's variables, with the agent's `own` values for those listed under `REPLACEABLE`. Any publisher can
+ * list any variable, so a value that may be a secret is withheld unless the agent's operator has named it in `shared`.
  */
 export function withOwn(
   { [REPLACEABLE]: listed = "", ...planned }: Variables,

@@ -1,4 +1,4 @@
-// Records the batches of one Python process as series, like the requests of any other run.
+// Records the batches of results from one Python process as series, like the requests of any other run.
 
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -17,11 +17,11 @@ import { settingsOf } from "../plan/types.ts";
 import type { Batch, Floats } from "./messages.ts";
 import { lastRampOf } from "./user-schedule.ts";
 
-/** A message keeps this much of its start and a traceback this much of its end, since both travel in reports. */
+/** Error messages are cut to their start and tracebacks to their end, because both are sent in reports. */
 const MAX_MESSAGE_LENGTH = 1024;
 const MAX_TRACEBACK_LENGTH = 2048;
 
-/** Locust's text is all that is known of an error. The first of these patterns that it matches gives its kind. */
+/** Locust reports an error only as text. The first pattern that matches the text gives the error's kind. */
 const KINDS = [
   ["blocked", /\bTARGET_REFUSED:/],
   ["status", /^(HTTPError|BadStatusCode|LocustBadStatusCode)\(/],
@@ -41,10 +41,10 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
-  /** The values that thresholds select keep their series however many names the file produces. */
+  /** The `tag=value` pairs that thresholds select. They keep their own series even if the file uses too many names. */
   readonly #selected: ReadonlySet<string>;
   readonly #shown: (text: string) => string;
-  /** With `resetStats`, requests appear only in the results over time until the ramp that began at this time is over. */
+  /** With `resetStats`, the start time of the last ramp. Until that ramp ends, requests count only in the time series. */
   #resetAfter: number | null;
 
   constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {

@@ -1,4 +1,4 @@
-// Makes the engine that runs locustfiles, each in Python processes of its own.
+// Creates the engine for locustfiles. Each run gets its own Python processes.
 
 import type { Summary } from "../../../core/summary-type.ts";
 import { ChildEngine } from "../../../engine/child/child-engine.ts";

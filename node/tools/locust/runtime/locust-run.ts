@@ -17,7 +17,7 @@ import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
 import { createWorkspace, type Workspace } from "./workspace.ts";
 
-/** Each agent gathers the statistics for its own live shape, and in a large swarm less often than once a second. */
+/** Limits how often all agents together gather statistics for a live shape. Each agent does so at most once a second. */
 const MAX_GATHERS_PER_SECOND = 10;
 
 export interface LocustRunOptions extends ChildOptions {
@@ -42,7 +42,7 @@ export class LocustRun implements ChildTest {
   /** This is empty unless the plan divides its load by zones. */
   readonly #zone: string;
   readonly #schedule: UserSchedule;
-  /** What each process has learnt from its master, for the one that replaces it. */
+  /** The state that each process has received from the master, by process index. A replacement process inherits it. */
   readonly #kept = new Map<number, unknown>();
   #isSharing = false;
 
@@ -64,7 +64,7 @@ export class LocustRun implements ChildTest {
     });
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
-    // The one process of a local run stands for Locust itself, and people pipe the reports that they print.
+    // In a local run with one process, pass output through as Locust would, because users pipe what their files print.
     if (python.isLocal && settings.quitting)
       this.onOutput = (text, stream, end) => void process[stream].write(printableLines(text) + end);
   }
@@ -94,7 +94,7 @@ export class LocustRun implements ChildTest {
     else if (index === 0) run.retarget((elapsedMs, isLate) => this.#schedule.retarget(message, elapsedMs, isLate));
   }
 
-  /** A live shape decides by the whole swarm's statistics. Until they can be had again, it keeps the last ones. */
+  /** Keeps sending the swarm's statistics to a live load shape. If a gather fails, the shape keeps the previous ones. */
   async #shareStatistics(run: RunControl): Promise<void> {
     if (this.#isSharing) return;
     this.#isSharing = true;

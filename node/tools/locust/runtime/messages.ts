@@ -2,7 +2,7 @@
 
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 
-/** From the user with this number on, users are of these classes. Null stands for all that were chosen. */
+/** Users numbered `first` and higher belong to one of `classes`. Null means all selected classes. */
 export type Layer = readonly [first: number, classes: readonly string[] | null];
 
 /** The users that the whole swarm is to run now. They are numbered from 0. */
@@ -10,7 +10,7 @@ export interface SwarmUsers {
   readonly total: number;
   /** The number that `total` is moving towards. */
   readonly target: number;
-  /** This is the time of the latest change if its ramp is over, and null until then. */
+  /** The time at which the latest change of `target` began, once `total` has reached it. Null during the ramp. */
   readonly spawned: number | null;
   readonly layers: readonly Layer[];
 }
@@ -19,7 +19,7 @@ export interface SwarmUsers {
 export type Floats = string;
 
 export interface Batch extends ChildBatch {
-  /** A response time is NaN if the event had none. The error is Locust's text, or null for a success. */
+  /** A response time is NaN if Locust's event had none. `error` is Locust's error text, or null for a success. */
   readonly requests: readonly (readonly [
     method: string,
     name: string,
@@ -29,25 +29,25 @@ export interface Batch extends ChildBatch {
     timesMs: Floats,
   ])[];
   readonly exceptions: readonly (readonly [fn: string, text: string, place: string, traceback: string, n: number])[];
-  /** The user's code has read these variables, and has not found them. */
+  /** Environment variables that the user's code tried to read, but that are not set. */
   readonly unset: readonly string[];
-  /** These three count iterations, each of which is a task and the wait after it. */
+  /** `started`, `interrupted` and `completedMs` describe iterations. An iteration is a task and the wait after it. */
   readonly started: number;
   readonly interrupted: number;
   readonly completedMs: Floats;
   readonly exitCode: number | null;
   readonly hasUnhandled: boolean;
-  /** With `resetStats`, a batch ends where a ramp does, and has that ramp's `SwarmUsers.spawned`. */
+  /** With `resetStats`, a batch is cut when a ramp ends. This is then that ramp's `SwarmUsers.spawned`, otherwise null. */
   readonly spawned: number | null;
 }
 
-/** With "keep", a worker leaves its index and its deals to the process that may replace it (master_link.py). */
+/** With "keep", a worker saves its index and its assignment of users for a replacement process (master_link.py). */
 export type OwnMessage =
   | Target
   | { readonly kind: "wantsStatistics" }
   | { readonly kind: "keep"; readonly kept: unknown };
 
-/** The file has called `runner.start`, or its live shape has returned something new. */
+/** A new user count, sent when the locustfile calls `runner.start` or its live load shape returns a new value. */
 export interface Target {
   readonly kind: "target";
   readonly users: number;

@@ -9,7 +9,7 @@ const PACKAGE_FOLDER = join(import.meta.dirname, "python");
 
 export interface PythonOptions extends Pick<Command, "cwd" | "env"> {
   readonly python: string;
-  /** The function `main` of this module of `loadswarm_locust` is called. It exchanges messages through pipe.py. */
+  /** The module of `loadswarm_locust` whose `main` function is called. It exchanges messages through pipe.py. */
   readonly module: string;
 }
 

@@ -12,11 +12,11 @@ import type { Layer, SwarmUsers, Target } from "./messages.ts";
 const AT_ONCE = 1e9;
 
 export class UserSchedule {
-  /** VU time is counted against this scenario, whose executor follows a live shape. */
+  /** The scenario against which VU time is counted. Its executor is replaced whenever a live shape sets a new target. */
   readonly metered: { -readonly [K in keyof Scenario]: Scenario[K] };
   readonly #isLive: boolean;
   #scenario: Scenario;
-  /** These changes lie ahead, the next one last. */
+  /** The future changes in reverse order, so that `pop` returns the next one. */
   #coming: UsersChange[];
   #current: UsersChange | null = null;
   #layers: readonly Layer[] = [[0, null]];
@@ -28,7 +28,7 @@ export class UserSchedule {
     this.#coming = locust!.changes.toReversed();
   }
 
-  /** Replaces the rest of the plan. An agent that comes late to a live shape does not repeat the others' ramp. */
+  /** Replaces the rest of the schedule with a ramp to `target`. An agent that joins late skips its first ramp. */
   retarget({ kind: _kind, ...target }: Target, elapsedMs: number, isLate: boolean): void {
     const executor = this.#scenario.executor as RampingVusExecutor;
     const before = { atMs: 0, users: vusAt(executor, elapsedMs), spawnRate: AT_ONCE };
@@ -39,7 +39,7 @@ export class UserSchedule {
     this.#coming = [change];
   }
 
-  /** The time must not go backwards from one call to the next. */
+  /** Returns the swarm's users at `elapsedMs`, which must not decrease from one call to the next. */
   at(elapsedMs: number, factors: readonly Factor[]): SwarmUsers {
     const executor = this.#scenario.executor as RampingVusExecutor;
     while ((this.#coming.at(-1)?.atMs ?? Number.POSITIVE_INFINITY) <= elapsedMs) {
@@ -68,7 +68,7 @@ export class UserSchedule {
   }
 }
 
-/** Returns the last ramp that is completed, after which Locust resets its statistics for the last time, or null. */
+/** Returns the last ramp that reaches its target, or null. Locust resets its statistics for the last time after it. */
 export function lastRampOf({ scenarios, locust }: LocustPlan): UsersChange | null {
   const executor = scenarios[0]!.executor as RampingVusExecutor;
   const endMs = executorDurationMs(executor);

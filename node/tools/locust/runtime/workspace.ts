@@ -14,11 +14,11 @@ import { NETWORK_VARIABLE, withOwn } from "../plan/variables.ts";
 export interface Workspace {
   readonly cwd: string;
   readonly env: Variables;
-  /** The file reads these variables, and does not get the agent's values of them. */
+  /** Variables that the locustfile reads, but whose values on this agent are withheld as possible secrets. */
   readonly withheld: readonly string[];
-  /** Its paths are absolute. */
+  /** The plan's settings, with absolute paths. */
   readonly settings: LocustSettings;
-  /** Removes the folder of the copies from a text, so that all agents report an exception alike. */
+  /** Strips the temporary folder from the paths in a text, so that all agents report an exception identically. */
   shown(text: string): string;
   remove(): void;
 }
@@ -28,7 +28,7 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
   const own = python.isLocal ? rootOfOriginals(plan) : null;
   const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };
   const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
-  // Python would look below the new home for the packages of `pip install --user`.
+  // Set PYTHONUSERBASE, or Python would look for the packages of `pip install --user` under the new HOME.
   const fresh = { PATH: path, HOME: root, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
   const network = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLE.test(name));
   const base = python.isLocal ? {} : { ...Object.fromEntries(network), ...fresh };
@@ -45,7 +45,7 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
   };
 }
 
-/** Returns the folder around the working directory that has the plan's locustfiles, or null, as for an upload. */
+/** Returns the root folder of the original locustfiles if the command runs next to them. Null for an upload. */
 function rootOfOriginals({ locust, files }: LocustPlan): string | null {
   const root = resolve(relative(join("/", locust!.cwd), "/"));
   const isOriginal = (name: string): boolean =>

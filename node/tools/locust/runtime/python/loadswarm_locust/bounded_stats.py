@@ -10,14 +10,14 @@ from locust.stats import StatsError
 MAX_NAMES = 5000
 MAX_ERRORS = 500
 OTHER = "__other__"
-#: All names together keep the counts of this many seconds, so a file with five names sees an hour of each.
+#: The total number of per-second counts kept for all request names. Five names thus get an hour each.
 MAX_SECONDS = 18_000
 #: Locust computes the current rates from the last 12 seconds.
 MIN_SECONDS = 20
 
 
 def bound_keys(stats: Any) -> None:
-    """Counts further names and errors together. The results of the run come from the events, and not from here."""
+    """Counts names and errors beyond the limits under OTHER. The run's results do not use these statistics."""
     log_request, log_error = stats.log_request, stats.log_error
 
     def kept(method: Any, name: Any) -> tuple[Any, Any]:
@@ -38,11 +38,11 @@ def bound_keys(stats: Any) -> None:
 
 
 def forget_old_seconds(stats: Any) -> None:
-    """Drops the oldest counts per second of each name. Those of the total stay, since they cost only 0.4 MB an hour."""
+    """Drops each name's oldest per-second counts. The total's counts stay, since they cost only 0.4 MB an hour."""
     kept = max(MIN_SECONDS, MAX_SECONDS // max(1, len(stats.entries)))
     for entry in stats.entries.values():
         for counts in (entry.num_reqs_per_sec, entry.num_fail_per_sec):
-            # Waiting for a surplus spares sorting every time.
+            # Let MIN_SECONDS extra entries accumulate first, so that not every call has to sort.
             if len(counts) > kept + MIN_SECONDS:
                 for second in sorted(counts)[:-kept]:
                     del counts[second]

@@ -1,7 +1,7 @@
-"""Runs Locust's own `main` for `loadswarm locust`, with the swarm in place of its runner.
+"""Runs Locust's own `main` for `loadswarm locust`, with the swarm in place of Locust's runner.
 
-Locust thus reads its flags, variables and configuration files, prints its tables, writes its files and decides the
-exit code, all as the installed version does. This process never runs a user.
+The installed Locust therefore reads the flags, variables and configuration files, prints the tables, writes the report
+files and decides the exit code. This process never runs a user.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from . import loading, pipe
 from .description import as_json, describe, describe_option
 from .project_files import ProjectFiles
 
-# With these values `main` opens no port and forks no process.
+# These option values keep Locust's `main` from opening a port or forking a process.
 WITHOUT_LOAD = {
     "headless": True,
     "headful": False,
@@ -37,7 +37,7 @@ def fail(error: dict[str, Any]) -> NoReturn:
 
 
 class GeventWithoutTimers:
-    """`main` sets one timer, for the run time. The swarm measures that from its own start."""
+    """Replaces gevent in Locust's `main` to disable its run-time timer. The swarm measures the run time itself."""
 
     def __getattr__(self, name: str) -> Any:
         import gevent
@@ -50,7 +50,7 @@ class GeventWithoutTimers:
 
 class Command:
     def __init__(self, our_flags: dict[str, bool]) -> None:
-        """`our_flags` has the flags that loadswarm adds, and says of each whether it takes a value."""
+        """`our_flags` maps each flag that loadswarm adds to whether the flag takes a value."""
         self._our_flags = our_flags
         self._locustfiles: list[str] = []
         self._actions: list[argparse.Action] = []
@@ -61,7 +61,7 @@ class Command:
     def run(self) -> None:
         import locust
 
-        # Plugins add their options after this listener, so they count as the file's own.
+        # Plugins add their options after this listener runs, so those options are treated like the locustfile's.
         locust.events.init_command_line_parser.add_listener(self._watch_parser)
         import locust.env
         import locust.main
@@ -110,7 +110,7 @@ class Command:
         parser.parse_args = parse
 
     def _without_ours(self, parser: Any) -> list[str]:
-        """A flag that the file has defined is the file's, even if loadswarm has one of that name."""
+        """Returns the arguments without loadswarm's flags, except flags that the locustfile also defines."""
         kept = []
         words = iter(sys.argv[1:])
         for word in words:
@@ -144,7 +144,7 @@ class Command:
 
         from .swarm_runner import Swarm
 
-        # A shape may read these, and `main` fills them in only later.
+        # Set the defaults now: a load shape may read these options, and Locust's `main` sets them only later.
         options = environment.parsed_options
         options.num_users = 1 if options.num_users is None else options.num_users
         options.spawn_rate = getattr(options, "spawn_rate", None) or 1
@@ -177,7 +177,7 @@ class Command:
         return swarm.runner
 
     def _wait_for_csv(self) -> None:
-        """Some versions write their CSV files only on a timer, and would lose the last report."""
+        """Waits for the next CSV write. Some Locust versions write only on a timer and would lose the last report."""
         import gevent
         from locust import stats
 

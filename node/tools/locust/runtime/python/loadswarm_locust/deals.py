@@ -1,4 +1,4 @@
-"""Places each user on the circle that the stripes of the processes divide (node/plan/schedule/stripe.ts)."""
+"""Maps each user to a position on the circle that the processes' stripes divide (node/plan/schedule/stripe.ts)."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 CIRCLE = 2**32
 PHI = 2654435769
 WHOLE = {"low": 0, "width": CIRCLE}
-#: The stripes of equal workers differ by up to this much, because they are rounded for agents and then for processes.
+#: Stripes of equal workers differ in width by up to this much, since they are rounded per agent and then per process.
 ROUNDING = 2
 
 
@@ -16,10 +16,10 @@ def holds(stripe: dict[str, int], position: int) -> bool:
 
 
 def position_of(user: int, deals: list[Any]) -> int:
-    """Each deal is a stripe, and the stripes among which the users in it are dealt in turn.
+    """Returns a user's position. A deal `(source, stripes)` spreads the users in `source` round-robin over `stripes`.
 
-    Stripes alone give six users to two workers as four and two, and a file that sends each worker three accounts
-    expects three and three. A dealt user still has one position, so it has one owner however the stripes change.
+    Without deals, two workers may split six users four to two, but a file that sends each worker three accounts expects
+    three each. A user still has exactly one position, and so one owner, however the stripes change.
     """
     position = user * PHI % CIRCLE
     for source, stripes in deals:
@@ -30,10 +30,10 @@ def position_of(user: int, deals: list[Any]) -> int:
 
 
 def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
-    """Returns the start, end and count of each run of equal stripes that follow each other on the circle.
+    """Run-length encodes stripes: returns the start, end and count of each group of adjacent, equal stripes.
 
-    Each worker must know all stripes, since it may take over any user without a message. A list of them for each
-    would grow with the square of the workers, whereas equal workers that are numbered along the circle are one run.
+    Every worker must know all stripes, since it may take over any user without a message. Sending each worker the full
+    list would be quadratic in the number of workers, whereas equal workers in circle order encode as one group.
     """
     runs: list[list[int]] = []
     first_width = 0
@@ -48,7 +48,7 @@ def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
 
 
 def stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
-    """Returns a stripe within each of the original ones. A margin makes up for their rounding."""
+    """Decodes the result of `runs_of`. Each stripe shrinks by a rounding margin, to lie within the original."""
     stripes = []
     for low, end, count in runs:
         margin = ROUNDING * (count - 1)
@@ -58,5 +58,5 @@ def stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
 
 
 def unfolded(deals: list[Any]) -> list[Any]:
-    """Turns the master's deals, each of which has several sources and runs, into those of `position_of`."""
+    """Expands the master's compact deals, `(sources, runs)`, into the `(source, stripes)` pairs of `position_of`."""
     return [[source, stripes] for sources, runs in deals for stripes in [stripes_of(runs)] for source in sources]

@@ -10,7 +10,7 @@ from .project_files import ProjectFiles, trees_of
 
 
 def as_json(value: Any) -> Any:
-    """A value that JSON lacks, such as a path, becomes its text. The option's own type turns that back."""
+    """Converts non-JSON values, such as paths, to strings. The option's `type` function converts them back."""
     if isinstance(value, (list, tuple)):
         return [as_json(item) for item in value]
     if isinstance(value, dict):
@@ -31,7 +31,7 @@ def describe(
         {
             "name": user.__name__,
             "host": user.host if isinstance(user.host, str) and user.host else None,
-            # A class with a constructor of its own may choose its host there.
+            # A class that overrides `__init__` may set its host there.
             "needsHost": any(
                 issubclass(user, base) and user.__init__ is base.__init__ for base in (HttpUser, FastHttpUser)
             ),

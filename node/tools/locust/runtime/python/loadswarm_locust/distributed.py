@@ -11,7 +11,7 @@ from .owners import SOURCES, Owners, name_of
 from .project_files import trees_of
 
 CLASSES = {"MasterRunner", "WorkerRunner", "LocalRunner"}
-#: node/tools/locust/plan/types.ts explains these kinds. A file is of the first kind of which it uses something.
+#: node/tools/locust/plan/types.ts explains these kinds. A file gets the first kind whose names it uses.
 USES = {
     "data": {
         "runner": {"register_message", "worker_index", "get_worker_index", "worker_count"},
@@ -31,7 +31,7 @@ _NAMES = {name for owners in USES.values() for names in owners.values() for name
 
 
 def use_of_master(files: Iterable[str]) -> dict[str, Any] | None:
-    # Parsing takes long, and most modules of a project have none of the names.
+    # Parse only the files that contain one of the names, because parsing is slow and most files contain none.
     used = set(_uses_in(Owners(trees_of({*files, *_plugin_files()}, [*_NAMES, *SOURCES]))))
     for kind, owners in USES.items():
         if names := {name for owner, name in used if name in owners.get(owner, ())}:
@@ -48,7 +48,7 @@ def _is_from_locust(value: Any) -> bool:
 
 
 def _plugin_files() -> Iterator[str]:
-    """Yields the files of the modules that import something of Locust."""
+    """Yields the files of the modules outside Locust that import something from Locust."""
     for name, module in list(sys.modules.items()):
         members = getattr(module, "__dict__", {})
         file = members.get("__file__")
@@ -59,7 +59,7 @@ def _plugin_files() -> Iterator[str]:
 
 
 def _uses_in(owners: Owners) -> Iterator[tuple[str, str]]:
-    """Yields each owner with a name that is read from it. The same name on any other object means nothing."""
+    """Yields an (owner, name) pair for each use of a Locust object, such as ("runner", "worker_index")."""
     classes = CLASSES - {node.name for node in owners.nodes if isinstance(node, ast.ClassDef)}
     for node in owners.nodes:
         if isinstance(node, ast.Attribute) and node.attr in _NAMES:
@@ -70,6 +70,6 @@ def _uses_in(owners: Owners) -> Iterator[tuple[str, str]]:
         if isinstance(node, ast.alias) and node.asname:
             names = [node.name]
         elif isinstance(node, ast.Compare):
-            # The file compares the name of the runner's class.
+            # Also detect comparisons with a class name, as in `type(runner).__name__ == "MasterRunner"`.
             names = [name_of(each) for each in ast.walk(node)]
         yield from (("class", name) for name in names if name in classes)

@@ -1,4 +1,4 @@
-"""Applies the agent's allow-list to Python's sockets. It catches mistakes, and C extensions pass it by."""
+"""Applies the agent's allow-list to Python's sockets. It only guards against mistakes: C extensions bypass it."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class Guard:
         resolver = gevent.get_hub().resolver
         resolve = resolver.getaddrinfo
 
-        # A name may give other addresses at each lookup, so the very answers that the client gets are noted.
+        # Record the addresses that the client actually gets, because a second lookup could return different ones.
         def getaddrinfo(host: Any, *args: Any, **kwargs: Any) -> Any:
             infos = resolve(host, *args, **kwargs)
             name = host.decode() if isinstance(host, bytes) else host or ""
@@ -76,7 +76,7 @@ class Guard:
         self._watch_proxies()
 
     def _watch_proxies(self) -> None:
-        """The sockets show only the proxy, so requests, urllib and FastHttpUser are also asked for its target."""
+        """Checks the targets of proxied requests in requests, urllib and FastHttpUser. Sockets see only the proxy."""
         connection_class: Any = http.client.HTTPConnection
         client_class: Any = HTTPClient
         send, create = connection_class.send, client_class.__init__
@@ -94,7 +94,7 @@ class Guard:
         connection_class.send, client_class.__init__ = checked_send, checked_create
 
     def _check_behind_proxy(self, host: str) -> None:
-        """A name that only the proxy can resolve must be on the list itself."""
+        """Checks the target of a proxied request. A name that does not resolve here must be allowed by name."""
         if host in self._allowed_behind_proxy:
             return
         addresses = [host] if _address(host) else _resolve(host)
@@ -106,7 +106,7 @@ class Guard:
 
     def _refuse(self, name: str) -> None:
         self._on_refused(name)
-        # Libraries wrap this error and keep only its text, so the code that the agent reads is part of that.
+        # Put the code TARGET_REFUSED in the message, because libraries wrap this error and keep only its text.
         raise PermissionError(errno.EACCES, f"TARGET_REFUSED: {name} is not allowed by --allow-target")
 
     def _check(self, host: Any) -> None:

@@ -1,4 +1,4 @@
-"""Loads locustfiles as the command `locust` does, up to an environment with a runner."""
+"""Loads locustfiles as the `locust` command does, and creates an environment with a runner."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from types import ModuleType
 from typing import Any, Callable
 
 MIN_LOCUST_VERSION = (1, 1)
-#: Python collects garbage once it has this many more objects. Its own 700 are less than a few dozen requests in flight
-#: hold, so it would keep searching those. With more, garbage that is in cycles would wait longer.
+#: The garbage collector's threshold. A few dozen requests in flight exceed the default of 700 objects, so Python would
+#: collect constantly. A higher value would leave cyclic garbage in memory for longer.
 YOUNG_OBJECTS = 5000
 _FOREIGN = (sysconfig.get_path("stdlib"), os.path.dirname(__file__), "<", "src/gevent")
 
@@ -49,7 +49,7 @@ def import_locust() -> Any:
     is_first = "locust" not in sys.modules
     if is_first:
         gc.disable()
-    # What Locust's own imports warn about is nothing that the user can change, and every process would repeat it.
+    # Hide the warnings from importing Locust: the user cannot fix them, and every process would repeat them.
     show, warnings.showwarning = warnings.showwarning, lambda *_, **__: None
     try:
         import locust
@@ -61,7 +61,7 @@ def import_locust() -> Any:
     finally:
         warnings.showwarning = show
         if is_first:
-            # Hundreds of modules stay for good, so neither their loading nor the exit need search them for garbage.
+            # Exclude the hundreds of imported modules from garbage collection, which speeds up the start and the exit.
             gc.freeze()
             gc.set_threshold(YOUNG_OBJECTS)
             gc.enable()
@@ -81,7 +81,7 @@ def exit_code_of(code: Any) -> int:
 
 
 def is_own_file(path: str) -> bool:
-    """Returns true for a file that belongs to neither Python, an installed package nor this one."""
+    """Returns True for the user's own files: not Python's, not an installed package's and not this package's."""
     return not path.startswith(_FOREIGN) and "-packages" not in path
 
 
@@ -96,7 +96,7 @@ def shown_path(path: str) -> str:
 
 
 def error_of(error: BaseException, path: str | None = None) -> LoadError:
-    """Turns what the user's code has raised into a message with the place in that code."""
+    """Converts an exception from the user's code into a LoadError with the file and line."""
     if isinstance(error, LoadError):
         return error
     if isinstance(error, SyntaxError) and error.filename:
@@ -137,7 +137,7 @@ def load(
     modules: list[ModuleType] | None = None,
     create_runner: Callable[[Any], object] = lambda environment: environment.create_local_runner(),
 ) -> Loaded:
-    """Takes the plan's LocustSettings, of which only `files` is required. `modules` are the files, if imported."""
+    """Loads a plan's LocustSettings, of which only `files` is required. Pass `modules` if already imported."""
     locust = import_locust()
     sys.argv = ["locust"]
     if modules is None:
@@ -271,7 +271,7 @@ def _seconds(ms: float) -> float:
 
 
 def _converted(action: argparse.Action, value: Any) -> Any:
-    """JSON has no paths, dates or enums, so text is converted as the parser would convert it."""
+    """Converts an option's value as the parser would, because paths, dates and enums arrive as JSON strings."""
     if isinstance(value, list) and (action.nargs is not None or isinstance(action, argparse._AppendAction)):
         return [_converted(action, each) for each in value]
     if not callable(action.type) or not (isinstance(value, str) or (action.type is float and value is not None)):
@@ -283,7 +283,7 @@ def _converted(action: argparse.Action, value: Any) -> Any:
 
 
 def start_opentelemetry(options: Any) -> None:
-    """Does for `--otel` what Locust's `main` does, which logs an error and goes on if a package is missing."""
+    """Sets up `--otel` as Locust's `main` does. If a package is missing, Locust logs an error and continues."""
     if getattr(options, "otel", False):
         from locust.opentelemetry import setup_opentelemetry
 
@@ -293,7 +293,7 @@ def start_opentelemetry(options: Any) -> None:
 
 def fire_init(loaded: Loaded) -> None:
     environment = loaded.environment
-    # Locust only logs what a listener raises, and then exits.
+    # Call the listeners directly to catch their errors. Locust's `fire` would only log them and then exit.
     for listener in list(environment.events.init._handlers):
         try:
             listener(environment=environment, runner=environment.runner, web_ui=None)
@@ -310,7 +310,7 @@ def hosts_of(loaded: Loaded) -> list[str]:
     if environment.host:
         return [str(environment.host)]
     for each in environment.user_classes:
-        # A class with a constructor of its own may set its host there.
+        # A class that overrides `__init__` may set its host there.
         if not each.host and each.__init__ in (HttpUser.__init__, FastHttpUser.__init__):
             hint = "Pass --host, set target in the plan, or give the class the attribute host."
             raise LoadError(f"the user class {each.__name__} has no host", hint)

@@ -1,7 +1,7 @@
-"""Makes the command's runner a real MasterRunner, whose socket to the workers is the pipe to the command.
+"""Runs a real Locust MasterRunner that reaches its workers through the pipe to the CLI command, not a socket.
 
-Locust's own code keeps `clients`, fires `worker_report` and calls the listeners of custom messages. The plan starts
-and stops the users, so the runner's methods for that are replaced.
+Locust's own code maintains `clients`, fires `worker_report` and calls the listeners of custom messages. The plan starts
+and stops the users, so the runner's start and stop methods are replaced.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from .shape import change_of
 from .swarm_runner import Swarm
 from .users import note_unhandled
 
-#: All workers begin and end at the same instant. The master waits this long for the last of them to say so.
+#: All workers begin and end at the same instant. The master waits this long for the last worker's message.
 MAX_SKEW_SECONDS = 3
 #: `test_stop` waits this long for the results of the last requests, which agents report once a second.
 MAX_RESULTS_WAIT_SECONDS = 4
 #: A worker that has been silent for this long is missing. Locust's three seconds are too few for relayed messages.
 MISSING_SECONDS = 10
-#: The users of the workers that quit within this time are dealt together, since every worker must hear of each deal.
+#: Users of workers that quit within this time are reassigned in one batch, since every worker must be told each time.
 DEAL_SECONDS = 0.1
 
 _SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
@@ -39,7 +39,7 @@ logger = logging.getLogger("locust.runners")
 
 
 class _MasterOptions(argparse.Namespace):
-    """Shares all values with the options of Locust's `main`, which would wait for workers if it saw `master`."""
+    """Shares the options of Locust's `main`, but adds `master`, which would make `main` wait for workers."""
 
     master = property(lambda _options: True)
 
@@ -75,7 +75,7 @@ class Master(Swarm):
         options.expect_workers = job["workers"]
         environment.parsed_options = options
         runners.rpc = SimpleNamespace(Server=lambda *_: self)
-        # The statistics come from the swarm's results, which stay whole if a report is lost.
+        # Do not merge the workers' statistics. The swarm's results are used instead, since they survive a lost report.
         runners.setup_distributed_stats_event_listeners = lambda *_: None
         runners.MasterRunner.heartbeat_worker = lambda _runner: self._mark_missing()
         runners.MasterRunner.check_stopped = lambda _runner: None
@@ -100,7 +100,7 @@ class Master(Swarm):
         self._last_hello_at = self._last_stop_at = 0.0
 
     def begin_run(self) -> None:
-        """The console starts one run after another, each with new workers."""
+        """Resets the state, because the console can start several runs, each with new workers."""
         if self._workers or self._starting is not None:
             super().begin_run()
             self._forget_run()
@@ -111,10 +111,10 @@ class Master(Swarm):
         self._inbox.put(letter)
 
     def set_state(self, is_running: bool) -> None:
-        """The workers tell the state sooner than the results do."""
+        """Does nothing, because the workers' messages report the state sooner than the results do."""
 
     def recv_from_client(self) -> tuple[str, Any]:
-        """This and `send_to_client` are the methods of Locust's `rpc.Server`."""
+        """Implements Locust's `rpc.Server`, together with `send_to_client`."""
         while True:
             letter = self._inbox.get()
             if isinstance(letter, Event):
@@ -149,7 +149,7 @@ class Master(Swarm):
         self._unnumbered[worker.place] = worker.zone or ""
 
     def _number_workers(self) -> None:
-        """Stripes lie in the order of zones, agents and processes. Indexes in that order keep the deals short."""
+        """Numbers the workers by zone, agent and process. That is the order of their stripes, so deals stay small."""
         while len(self._ids) < self._expected and time.monotonic() < self._last_hello_at + MAX_SKEW_SECONDS:
             gevent.sleep(0.01)
         for place in sorted(self._unnumbered, key=lambda each: (self._unnumbered[each], each)):
@@ -162,7 +162,7 @@ class Master(Swarm):
         self._tell(self._ids[place], protocol.WELCOME, {"index": index})
 
     def _handle(self, worker: _Worker, message: Any) -> bool:
-        """Returns False for a message that is Locust's to handle."""
+        """Handles one of loadswarm's own messages. Returns False if Locust should handle the message."""
         worker.heard_at = time.monotonic()
         kind, data = message.type, message.data
         if kind == protocol.LOADED:
@@ -187,7 +187,7 @@ class Master(Swarm):
         else:
             if kind == "stats":
                 self._reported_requests += data.get("stats_total", {}).get("num_requests", 0)
-            # Locust stops the test when its last worker quits, which is not needed if the run is ending anyway.
+            # Locust calls `stop` when its last worker quits. Skip that stop request if the run is already ending.
             self._is_ending |= kind == "quit" and worker.is_ending and not any(islice(self._living(), 1, 2))
             return False
         return True
@@ -244,7 +244,7 @@ class Master(Swarm):
             self._deal([WHOLE])
         if runner.state != runners.STATE_INIT:
             return
-        # Files count the workers by their order in `clients`, which in Locust is that of their indexes.
+        # Sort `clients` by worker index, as in Locust, because locustfiles number the workers by that order.
         for client_id in sorted(runner.clients, key=lambda each: self._indexes[self._workers[each].place]):
             runner.clients[client_id] = runner.clients.pop(client_id)
         runner.target_user_count = target
@@ -272,7 +272,7 @@ class Master(Swarm):
         options = {}
         for name in self._sent_options:
             value = getattr(environment.parsed_options, name, None)
-            # The worker has made any other value, such as a path, from the same text.
+            # Send only simple values. The worker has already built other values, such as paths, from the same text.
             if value is None or isinstance(value, (bool, int, float, str)) or name in ("tags", "exclude_tags"):
                 options[name] = list(value) if isinstance(value, (set, tuple)) else value
         self._send_deals(client_id)
@@ -294,7 +294,7 @@ class Master(Swarm):
                 self._spawn(lambda: hook.fire(user_count=data["total"]))
 
     def _on_start(self, user_count: int, spawn_rate: float = 1, *_: Any, **options: Any) -> None:
-        """Locust calls this too, before the run and with the same number when a worker joins."""
+        """Replaces `runner.start`. Ignores Locust's own calls: before the run, and when a worker joins."""
         if self._has_started and user_count != self.runner.target_user_count:
             self.runner.target_user_count = user_count
             self._target = change_of((user_count, options.get("hatch_rate", spawn_rate), options.get("user_classes")))
@@ -308,14 +308,14 @@ class Master(Swarm):
             super().stop()
 
     def _finish_worker(self, client_id: str) -> None:
-        # The workers that stop together share one wait, because each look goes through all workers.
+        # Lets a stopped worker finish. Such workers share one wait loop, because each check scans all workers.
         if self._finishing is None or self._finishing.dead:
             self._finishing = self._spawn(self._stop_if_all_end)
         gevent.wait([self._finishing])
         self._tell(client_id, protocol.FINISH, True)
 
     def _stop_if_all_end(self) -> None:
-        # If the others go on, the agents of the stopped workers are leaving the swarm.
+        # Fires `test_stop` if all workers end. If only some do, their agents are just leaving the swarm.
         while not all(worker.is_ending for worker in self._living()):
             if time.monotonic() > self._last_stop_at + MAX_SKEW_SECONDS:
                 return
@@ -333,7 +333,7 @@ class Master(Swarm):
         runner, environment, events = self.runner, self.runner.environment, self.runner.environment.events
         hooks = [getattr(events, name) for name in ("test_stopping", "test_stop") if hasattr(events, name)]
         if self._has_started and any(hook._handlers for hook in hooks):
-            # After a reset, the results have fewer requests than the workers have reported.
+            # Limit the wait, because after a reset of the statistics the total never reaches the workers' count.
             seconds = 0 if self.is_complete else MAX_RESULTS_WAIT_SECONDS
             _wait_until(lambda: runner.stats.total.num_requests >= self._reported_requests, seconds)
             for hook in hooks:
@@ -346,7 +346,7 @@ class Master(Swarm):
         self._is_ending = True
         handled = Event()
         self._inbox.put(handled)
-        # A listener that never returns would otherwise keep the reports from being written.
+        # Use a timeout, or a listener that never returns would keep the reports from being written.
         handled.wait(MISSING_SECONDS)
         self._stop_once()
 

@@ -1,4 +1,4 @@
-"""The master of a locustfile that `run` or `publish` follows. Those commands write the reports themselves."""
+"""Acts as Locust's master for `loadswarm run` and `publish`, which write their reports themselves."""
 
 from __future__ import annotations
 

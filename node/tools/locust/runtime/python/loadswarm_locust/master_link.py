@@ -1,4 +1,4 @@
-"""Makes a process that runs users a real WorkerRunner, whose socket to the master is the pipe to its agent."""
+"""Runs a real Locust WorkerRunner that reaches its master through the pipe to the agent instead of a socket."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ from .loading import LoadError
 
 #: After its users have stopped, a worker waits this long for the master's `test_stop`, which may send it messages.
 MAX_FINISH_WAIT_SECONDS = 15
-#: A worker that finds no master takes a random index from this range, which no master reaches.
+#: A worker that finds no master takes a random index from this range, far above any that a master assigns.
 OWN_INDEXES = (2**20, 2**48)
-#: The results of a run have these already.
+#: These message types are not sent to the master, because the run's results already contain them.
 _NOT_SENT = {"exception", "logs"}
-#: These may wait for the master's next request, which keeps a large swarm from waking it all the time.
+#: These message types may wait for the master's next poll, so that a large swarm does not wake the master constantly.
 _ROUTINE = {"heartbeat", "stats"}
 
 
 class MasterLink:
     def __init__(self, kind: str, zone: str, kept: dict[str, Any] | None) -> None:
-        """`kept` is what the process that this one replaces had learnt from the master."""
+        """`kept` holds the index and the deals of the process that this one replaces, or None."""
         self.kind = kind
         self.index: int | None = kept["index"] if kept else None
         self.deals: list[Any] = kept["deals"] if kept else []
@@ -49,10 +49,10 @@ class MasterLink:
     def create_runner(self, environment: Any) -> None:
         vars(environment.parsed_options).update(worker=True)
         runners.rpc = SimpleNamespace(Client=self._connect)
-        # Locust's worker would quit after a minute without its master.
+        # Disable the heartbeat timeout, or the worker would quit after a minute without its master.
         runners.WorkerRunner.heartbeat_timeout_checker = lambda _runner: None
         environment.create_worker_runner("loadswarm", 0)
-        # Messages are handled only once the listeners of `init`, which register their types, wait or have ended.
+        # Messages are handled once this greenlet yields, so `init` listeners can register their message types first.
         self._has_runner.set()
 
     def _read(self) -> None:
@@ -60,14 +60,14 @@ class MasterLink:
             self.take(command)
 
     def stop_reading(self) -> None:
-        """From now on the caller reads the pipe, and passes on what is for `take`."""
+        """Stops reading the pipe. The caller must then read it and pass the master's messages to `take`."""
         self._reader.kill()
 
     def take(self, command: dict[str, Any]) -> None:
         if command["kind"] == "follower":
             self.is_alone = not command["isPresent"]
         elif (message := protocol.unpacked(command["data"])).node_id != self._id:
-            # This was meant for the process that this one replaces.
+            # Ignore a message for the process that this one has replaced.
             return
         elif message.type == protocol.WELCOME:
             self._replies[message.type] = message.data
@@ -79,7 +79,7 @@ class MasterLink:
         self.send(Message(kind, data, self._id))
 
     def ask(self, kind: str, data: Any, reply: str, seconds: float = float("inf")) -> Any:
-        """Returns the master's reply, or None if the master is gone or the time is over."""
+        """Sends a message and returns the master's reply, or None if the master is gone or `seconds` have passed."""
         self.tell(kind, data)
         until = time.monotonic() + seconds
         while reply not in self._replies and not self.is_alone and time.monotonic() < until:
@@ -88,7 +88,7 @@ class MasterLink:
         return self._replies.get(reply)
 
     def begin(self, environment: Any, wanted: dict[str, Any]) -> None:
-        """Returns when the master has fired `test_start`, with what its listeners have changed."""
+        """Waits until the master has fired `test_start`, then applies the host and options that it sends."""
         job = self.ask(protocol.BEGIN, {"stripe": wanted["stripe"], "target": wanted["target"]}, protocol.START)
         if job is not None:
             environment.host = job["host"]
@@ -116,7 +116,7 @@ class MasterLink:
         pipe.send({"kind": "keep", "kept": {"index": self.index, "deals": self.deals}})
 
     def send(self, message: Any) -> None:
-        """This and `recv` are the methods of Locust's `rpc.Client`."""
+        """Implements Locust's `rpc.Client`, together with `recv`."""
         if message.type in _NOT_SENT or (self.is_alone and message.type == "heartbeat"):
             return
         post = {"kind": "post", "data": protocol.packed(message), "isUrgent": message.type not in _ROUTINE}

@@ -1,4 +1,4 @@
-"""Gives each of the swarm's users a class. Every process computes the same list, so the weights hold for the swarm."""
+"""Assigns a user class to each user. Every process computes the same list, so the weights hold across the swarm."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any, Iterator
 
 
 def _in_proportion(weights: dict[Any, float]) -> Iterator[Any]:
-    """Always yields the class that brings the mix closest to the weights, by Kullback-Leibler divergence as Locust."""
+    """Yields the class that brings the mix closest to the weights, by Kullback-Leibler divergence as in Locust."""
 
     def entry(each: Any, count: float) -> tuple[float, float, float, str, int, Any]:
         weight = weights[each]
@@ -31,9 +31,9 @@ class Mix:
         self._next: Iterator[Any] = iter(())
 
     def classes(self, total: int, layers: list[Any]) -> list[Any]:
-        """Returns the class of at least `total` users, or None where only classes with a fixed count are left.
+        """Returns a class for each of at least `total` users, or None once only full `fixed_count` classes remain.
 
-        Each layer is the number of its first user and the names of its classes, or None for all that were chosen.
+        Each layer is (first user number, class names). None in place of the names means all selected classes.
         """
         if layers != self._layers:
             self._layers, self._classes = layers, []

@@ -1,4 +1,4 @@
-"""Follows Locust's runner, options and events through the source of a project, to tell whose attribute a name is.
+"""Finds the expressions in a project's source that may refer to Locust's runner, options or events.
 
 The order of statements is ignored, and attributes, functions and global variables are told apart by name alone.
 """
@@ -9,7 +9,7 @@ import ast
 from collections import defaultdict
 from typing import Any, Iterable, Iterator
 
-#: Locust gives out its objects under these names.
+#: Maps each name under which Locust exposes an object to the kind of that object.
 SOURCES = {
     "runner": "runner",
     "events": "events",
@@ -17,7 +17,7 @@ SOURCES = {
 }
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 _ASSIGNMENTS = (ast.Assign, ast.AnnAssign, ast.NamedExpr)
-#: The value of such an expression is one of its parts, or holds them.
+#: These expressions evaluate to one of their operands, or to a container of their operands.
 _PASSING = (ast.BoolOp, ast.IfExp, ast.NamedExpr, ast.Dict, ast.List, ast.Tuple)
 
 
@@ -31,7 +31,7 @@ def _parameters(function: Any) -> list[ast.arg]:
 
 class Owners:
     def __init__(self, trees: Iterable[ast.AST]) -> None:
-        #: Each node is paired with the function that owns each local variable in its reach.
+        #: For each node, maps the local variables in scope to the functions that define them.
         self._locals: dict[Any, dict[str, Any]] = {}
         self._functions: dict[str, list[Any]] = defaultdict(list)
         self._holds: dict[tuple[Any, str], set[str]] = defaultdict(set)
@@ -50,7 +50,7 @@ class Owners:
                     has_changed = True
 
     def of(self, node: Any) -> set[str]:
-        """Returns which of the values of SOURCES an expression may be."""
+        """Returns the Locust objects ("runner", "options", "events") that an expression may refer to."""
         name = name_of(node)
         given = {SOURCES[name]} if name in SOURCES else set()
         if isinstance(node, ast.Attribute):
@@ -59,7 +59,7 @@ class Owners:
         if isinstance(node, ast.Name):
             return self._holds[self._key(node)]
         if isinstance(node, ast.Subscript):
-            # Python 3.8 wraps the key in a further node.
+            # Walk the whole key, because Python 3.8 wraps it in an `ast.Index` node.
             return self.of(node.value).union(*map(self.of, ast.walk(node.slice)))
         if isinstance(node, ast.Call):
             is_lookup = name_of(node.func) in ("getattr", "get", "cast")
@@ -89,7 +89,7 @@ class Owners:
         return self._locals[node].get(node.id) if isinstance(node, ast.Name) else None, name_of(node)
 
     def _flows(self, node: Any) -> Iterator[tuple[tuple[Any, str], Any]]:
-        """Yields each variable that a node gives a value, with the expression of that value."""
+        """Yields a (variable, value expression) pair for each variable that the node assigns."""
         if isinstance(node, _ASSIGNMENTS):
             for target in getattr(node, "targets", None) or [getattr(node, "target")]:  # noqa: B009
                 parts, values = getattr(target, "elts", [target]), getattr(node.value, "elts", [])
@@ -103,12 +103,12 @@ class Owners:
                 yield (None, alias.asname or name), ast.Constant(name)
         elif isinstance(node, _FUNCTIONS):
             for one in _parameters(node):
-                # A listener gets the runner by that keyword, and must accept others.
+                # Recognise event listeners: Locust passes them `runner` along with other keyword arguments.
                 is_given = one.arg == "runner" and (node.args.kwarg or "environment" in self._locals[node])
                 if is_given or name_of(one.annotation).endswith("Runner"):
                     yield (node, one.arg), ast.Constant("runner")
         elif isinstance(node, ast.Call):
-            # A function such as gevent.spawn calls one argument with those after it.
+            # Treat each argument as a possible callee too: gevent.spawn(f, x), for example, calls f(x).
             callees = [node.func, *node.args]
             for at, callee in enumerate(callees):
                 for function in self._functions.get(name_of(callee) or "?", []):

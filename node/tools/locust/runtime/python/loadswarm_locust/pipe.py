@@ -1,4 +1,4 @@
-"""Exchanges lines of JSON with the process that started this one. Standard output stays the locustfile's."""
+"""Exchanges lines of JSON with the parent process over descriptors 3 and 4, which leaves stdout to the locustfile."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ for _fd in (_IN, _OUT):
 
 
 def cooperate() -> None:
-    """Lets other greenlets run while one waits for the pipe."""
+    """Switches the pipe to gevent's non-blocking I/O, so that other greenlets run while one waits for it."""
     global _read, _write, _lock
     from gevent import lock
     from gevent import os as gevent_os
@@ -66,9 +66,9 @@ def send(message: Message) -> None:
 
 
 def send_soon(message: Message, expects_more: bool = False) -> None:
-    """Keeps the order of messages, but like Locust's sockets lets no other greenlet run before it returns.
+    """Sends a message in order without yielding to other greenlets, as Locust's sockets do.
 
-    With `expects_more`, the message leaves together with those that follow before this greenlet waits.
+    With `expects_more`, the message is buffered and sent with the following ones when this greenlet next yields.
     """
     import gevent
 
@@ -81,6 +81,6 @@ def send_soon(message: Message, expects_more: bool = False) -> None:
 
 
 def say_alive() -> None:
-    """Sends a sign of life without letting another greenlet run, or nothing if earlier messages are still unsent."""
+    """Sends a heartbeat without yielding to other greenlets. Does nothing if earlier messages are still unsent."""
     if not _unsent:
         send_soon({"kind": "alive"})

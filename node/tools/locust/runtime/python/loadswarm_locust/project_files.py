@@ -1,4 +1,4 @@
-"""Finds the files of the user's own that a locustfile needs: its modules, and what it opens while it loads."""
+"""Finds the user's files that a locustfile needs: the modules that it imports and the files that it opens on import."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from typing import Any, Iterable, Iterator
 from .loading import LoadError, shown_path
 from .variables import Reads
 
-# Python needs gigabytes of memory to compile more. `code-limits.ts` has the same limit.
+# Compiling a larger file takes gigabytes of memory. `code-limits.ts` has the same limit.
 MAX_CODE_BYTES = 64 * 2**20
-# Locust's parser reads these. Their settings are already in the plan.
+# Locust's own config files are not sent to the agents, because their settings are already in the plan.
 CONFIG_FILES = ("locust.conf", ".locust.conf", "pyproject.toml")
 
 
@@ -24,7 +24,7 @@ def is_within(path: str, folder: str) -> bool:
 
 
 class ProjectFiles:
-    """Records the files and the variables that are read from its creation until `collect`."""
+    """Records the files and environment variables that are read between construction and `collect`."""
 
     def __init__(self) -> None:
         self._cwd = os.getcwd()
@@ -66,9 +66,9 @@ class ProjectFiles:
         return not in_packages and not any(is_within(path, folder) for folder in self._installed)
 
     def _imported(self) -> Iterator[tuple[str, str]]:
-        """Yields the file of each module of the user's own, with the folder from which it was imported."""
+        """Yields the file of each of the user's imported modules, with the folder from which it was imported."""
         for name, module in list(sys.modules.items()):
-            # A module that loads its parts on demand may do anything in `__getattr__`.
+            # Read `__dict__` directly, because a lazily loading module may run any code in `__getattr__`.
             file = getattr(module, "__dict__", {}).get("__file__")
             if not isinstance(file, str) or not os.path.isfile(file) or name.split(".")[0] == "locust":
                 continue
@@ -79,7 +79,7 @@ class ProjectFiles:
                 yield file, root
 
     def _add_imports_in_functions(self, modules: dict[str, str], locustfiles: list[str], roots: list[str]) -> None:
-        """A task may import a module only when it runs, so the import statements are followed too."""
+        """Adds the modules that import statements name, because a task may import a module only when it runs."""
         waiting = [*locustfiles, *modules]
         while waiting:
             importer = waiting.pop()
@@ -91,7 +91,7 @@ class ProjectFiles:
                     waiting += found
 
     def _is_data(self, path: str, near: Iterable[str]) -> bool:
-        """Libraries also read the system's files and the user's credentials, such as ~/.netrc, which must stay here."""
+        """Returns True for the test's data. System files and credentials, such as ~/.netrc, must not be sent."""
         if not os.path.isfile(path) or not self._is_own(path) or path.endswith(".pyc"):
             return False
         if os.path.basename(path) in CONFIG_FILES:
@@ -100,7 +100,7 @@ class ProjectFiles:
         for folder in near:
             shared = os.path.commonpath([path, folder])
             is_hidden = any(part.startswith(".") for part in os.path.relpath(path, shared).split(os.sep))
-            # The home folder and those above it hold much that has nothing to do with the test.
+            # Be stricter in the home folder and its parents, which hold many files unrelated to the test.
             if is_within(home, shared):
                 if not is_hidden and (shared == folder == home or os.path.dirname(path) == folder):
                     return True
@@ -110,7 +110,7 @@ class ProjectFiles:
 
 
 def _links_in(folder: str) -> list[str]:
-    """The files of a Kubernetes ConfigMap are links into a folder whose name differs from pod to pod."""
+    """Lists a folder's symlinks. The files of a Kubernetes ConfigMap link to a folder that differs between pods."""
     try:
         return [entry.path for entry in os.scandir(folder) if entry.is_symlink()]
     except OSError:
@@ -118,7 +118,7 @@ def _links_in(folder: str) -> list[str]:
 
 
 def trees_of(files: Iterable[str], words: Iterable[str] = ("",)) -> Iterator[ast.AST]:
-    """Parses the Python files that have one of the words. Python itself reports a file that is at fault."""
+    """Parses the Python files that contain one of `words`. Skips invalid files, which Python reports on import."""
     wanted = [word.encode() for word in words]
     for file in (each for each in files if each.endswith(".py")):
         with suppress(OSError, SyntaxError, ValueError), open(file, "rb") as source:
@@ -128,7 +128,7 @@ def trees_of(files: Iterable[str], words: Iterable[str] = ("",)) -> Iterator[ast
 
 
 def _imports_of(file: str) -> Iterator[tuple[list[str], int]]:
-    """Yields the parts of each imported name, with the number of dots before it."""
+    """Yields each imported name split at its dots, with the number of leading dots of a relative import."""
     for node in (each for tree in trees_of([file]) for each in ast.walk(tree)):
         if isinstance(node, ast.Import):
             yield from ((alias.name.split("."), 0) for alias in node.names)

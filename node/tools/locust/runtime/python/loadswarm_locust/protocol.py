@@ -1,9 +1,9 @@
-"""What the master and its workers send each other: Locust's own messages, and those below, which pace a run.
+"""Defines the messages that coordinate a run between the master and its workers, in addition to Locust's own.
 
-A worker says HELLO with its zone, and gets WELCOME with its index. It says LOADED after its own `init`, and gets
-INITIALISED after the master's. When the run begins it says BEGIN with its stripe, and gets START once the master has
-fired `test_start`. At the end it says ENDING, stops its users, says STOPPED, and gets FINISH once the master has fired
-`test_stop`. No message starts or stops a user after START, so the load outlives the master.
+A worker sends HELLO with its zone, and gets WELCOME with its index. It sends LOADED after its own `init` event, and
+gets INITIALISED after the master's. When the run begins it sends BEGIN with its stripe, and gets START once the master
+has fired `test_start`. At the end it sends ENDING, stops its users, sends STOPPED, and gets FINISH once the master has
+fired `test_stop`. After START the users depend on no message, so the load continues if the master dies.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ HELLO, WELCOME = "loadswarm:hello", "loadswarm:welcome"
 LOADED, INITIALISED = "loadswarm:loaded", "loadswarm:initialised"
 BEGIN, START = "loadswarm:begin", "loadswarm:start"
 ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:finish"
-#: A worker says that a ramp is over, that its stripe has changed, or that others must run its users.
+#: From a worker: a ramp is over (SPAWNED), its stripe has changed (STRIPE), or others must run its users (HAND_OVER).
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
-#: The master says that the file has called `runner.start`, or adds deals. A worker of release 0.4, whose HELLO has no
-#: data, gets DEALS instead, with all of them unfolded.
+#: From the master: the file has called `runner.start` (TARGET), or users were reassigned (MORE_DEALS, see deals.py).
+#: A worker of release 0.4, whose HELLO has no data, gets DEALS instead, which lists all deals in expanded form.
 TARGET, MORE_DEALS, DEALS = "loadswarm:target", "loadswarm:more_deals", "loadswarm:deals"
 
 #: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.

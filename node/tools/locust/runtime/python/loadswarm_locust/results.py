@@ -64,7 +64,7 @@ class Results(logging.Handler):
             self._unset.append(name)
 
     def cut_off(self, greenlet: Any) -> None:
-        """Counts the request of a user that is being stopped as a timeout, if the target has left it unanswered."""
+        """Records a timeout for a user that is being stopped, if the response to its request is overdue."""
         request = request_of(greenlet)
         if request is not None and self._answers.is_overdue(request[2]):
             self.request(*request, 0, 0, ERROR)

@@ -26,9 +26,9 @@ from .shape import change_of
 from .shape_view import ShapeView
 from .users import Users, logger, note_unhandled
 
-#: Batches also serve as heartbeats. A whole number of them fits into a second, so none spans two intervals.
+#: Batches also serve as heartbeats. A second holds a whole number of batches, so none spans two intervals.
 BATCH_SECONDS = 0.25
-#: A renewal of the lease may already be in the pipe when a stalled process resumes.
+#: An expired lease is checked again after this time: when a stalled process resumes, a renewal may be in the pipe.
 LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
@@ -48,7 +48,7 @@ def capture_log(options: Any, results: Results) -> None:
 
 
 def _busy_seconds() -> float:
-    """Returns how long this thread has been running or, if Linux tells, waiting for a core."""
+    """Returns this thread's CPU time, plus its time spent waiting for a core if Linux reports that."""
     with suppress(OSError, ValueError), open("/proc/thread-self/schedstat", "rb", buffering=0) as file:
         running, waiting, _ = map(int, file.read(200).split())
         if running > 0:
@@ -94,7 +94,7 @@ class AgentRunner:
         if self._ending.is_set():
             raise LoadError("a listener of init has ended the run", "See what the file printed.")
         pipe.cooperate()
-        # Locust ends if any greenlet calls sys.exit. If this process did, it would only be replaced.
+        # As in Locust, sys.exit in any greenlet ends the test. Exiting would only make the agent restart this process.
         gevent.get_hub().handle_system_error = self._on_exit
         for number in (signal.SIGINT, signal.SIGTERM) if self._settings.get("quitting") else ():
             gevent.signal_handler(number, self._quit)
@@ -112,7 +112,7 @@ class AgentRunner:
     def _obey(self) -> None:
         while (command := pipe.receive()) is not None:
             self._take(command)
-        # The agent has died, so nobody would get the results of a last task or of on_stop.
+        # The pipe has closed, so the agent is dead. Exit at once: nobody would get the results of `on_stop` anyway.
         os._exit(1)
 
     def _take(self, command: dict[str, Any]) -> None:
@@ -191,12 +191,12 @@ class AgentRunner:
         self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
             lost = [k for k in users.running if k >= total or not holds(stripe, position_of(k, deals))]
-            # A user that another agent takes over must not run twice, so it gets no time for its task.
+            # Stop users that move to another process at once, without the stop timeout, so that none runs twice.
             moved = {k for k in lost if k < wanted["total"]}
             users.stop(list(moved), 0)
             users.stop([k for k in lost if k not in moved], self._timeout_seconds())
         classes = self._mix.classes(total, wanted["layers"])
-        # Each step of a ramp in Locust 2 also makes up for the users that have raised StopUser.
+        # As in Locust 2, each ramp-up step also replaces the users that have raised StopUser.
         has_gaps = HAS_DISPATCHER and total > before["total"] and users.forget_ended()
         numbers = range(before["total"] if is_same_share and not has_gaps else 0, total)
         new = [k for k in numbers if holds(stripe, position_of(k, deals)) and k not in users.running and classes[k]]
@@ -222,7 +222,7 @@ class AgentRunner:
             self._send_batch(spawned=self._spawned)
         self._runner.target_user_classes_count = getattr(self._runner, "user_classes_count", {})
         hook = events.spawning_complete if hasattr(events, "spawning_complete") else events.hatch_complete
-        # A listener may take its time, during which the users must still follow the share and the lease.
+        # Fire the event in a new greenlet, so that a slow listener cannot delay changes of the share or the lease.
         self._runner.greenlet.spawn(hook.fire, user_count=total)
 
     def _tick_shape(self, shape: Any) -> None:
@@ -259,7 +259,7 @@ class AgentRunner:
 
     def _on_quit(self) -> None:
         self._quit()
-        # A user that calls this from on_stop is already ending.
+        # End the calling user now, unless the call comes from `on_stop` and the user is already ending.
         if self._runner.state != runners.STATE_CLEANUP and gevent.getcurrent() in self._runner.user_greenlets:
             self._users.leave()
 
@@ -278,7 +278,7 @@ class AgentRunner:
             self._on_exit(SystemExit, error)
 
     def _close(self, has_begun: bool) -> None:
-        """The users have stopped."""
+        """Fires the final events, after all users have stopped."""
         if has_begun:
             self._fire("test_stop")
         if self._settings.get("quitting"):
@@ -311,7 +311,7 @@ class AgentRunner:
     def _send_batch(self, spawned: int | None = None, is_last: bool = False) -> None:
         now, busy = time.monotonic(), _busy_seconds()
         elapsed = now - self._batch_at
-        # A call that blocks the whole process uses no CPU, but it holds up all users and this batch.
+        # Count this batch's delay as busy time too: a blocking call uses no CPU, but holds up all users.
         busy_ms = 1000 * min(elapsed, max(busy - self._busy, elapsed - BATCH_SECONDS))
         self._batch_at, self._busy = now, busy
         code, has_unhandled = self._outcome()

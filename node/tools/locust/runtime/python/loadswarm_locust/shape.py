@@ -1,4 +1,4 @@
-"""Plays a LoadTestShape in simulated time, so that a plan can carry its course and no agent has to decide it."""
+"""Runs a LoadTestShape in simulated time and records its user counts in the plan, so that agents need not run it."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ import gevent
 
 #: The plan's schema has the same limit.
 MAX_CHANGES = 2000
-#: A shape that lasts longer is asked during the run, because playing it would delay the start.
+#: A shape that lasts longer runs live instead, because simulating it would delay the start.
 MAX_PLAYED_SECONDS = 86_400
-#: Locust asks a shape just after each full second, which decides comparisons such as `run_time > 10`.
+#: Locust calls `tick` just after each full second, which decides comparisons such as `run_time > 10`.
 TICK_DELAY_SECONDS = 0.001
 
 _CLOCKS = ("time", "monotonic", "perf_counter")
@@ -28,18 +28,18 @@ _CONSTANT_TYPES = (int, float, str, bytes, tuple, frozenset, type(None), logging
 
 
 class _DependsOnRun(BaseException):
-    """This is no Exception, so that a shape cannot catch it by accident."""
+    """Raised when a shape reads the run's state. It is a BaseException, so `except Exception` cannot catch it."""
 
 
 def change_of(tick: Any) -> dict[str, Any]:
-    """Converts a result of `tick` that is not None."""
+    """Converts a result of the shape's `tick`, which must not be None, to the plan's format."""
     users, rate, classes = tick[0], tick[1], tick[2] if len(tick) > 2 else None
     change = {"users": max(0, int(users)), "spawnRate": float(rate) if rate > 0 else 1}
     return {**change, "classes": [each.__name__ for each in classes]} if classes else change
 
 
 def record(environment: Any, duration_ms: float | None = None) -> Any:
-    """Returns the value of the plan's key `locust.shape`. The shape cannot be used afterwards."""
+    """Runs the shape and returns the value for the plan's `locust.shape`. The shape cannot be used afterwards."""
     shape = environment.shape_class
     if _shares_state(type(shape)):
         return "live"
@@ -63,14 +63,14 @@ def record(environment: Any, duration_ms: float | None = None) -> Any:
                     last = change
                 runner.now = max(runner.now, began + 1)
     except (_DependsOnRun, Exception):
-        # An error may come from the missing run too. If not, the run meets it again and reports it.
+        # The error may be due to the simulation. If it is a real bug, the live run hits it again and reports it.
         return "live"
     is_whole = duration_ms is not None and runner.now * 1000 >= duration_ms and len(changes) <= MAX_CHANGES
     return {"changes": changes} if is_whole else "live"
 
 
 class _Only:
-    """Has the attributes that it is given. Any other would tell the shape something about the run."""
+    """A stand-in with only the given attributes. Reading any other means that the shape depends on the run."""
 
     def __init__(self, **known: Any) -> None:
         vars(self).update(known)
@@ -138,7 +138,7 @@ def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
 
 
 def _shares_state(shape: type) -> bool:
-    """Returns True unless the code of a shape plainly has nothing to do with the users, listeners or outside world."""
+    """Returns False only if the shape's code clearly shares no state with users, listeners or the outside world."""
     bases = [base for base in shape.__mro__ if base.__module__.split(".")[0] not in ("locust", "builtins", "abc")]
     own = [function for base in bases for function in _functions(base)]
     read: list[tuple[str, Any]] = []

@@ -1,4 +1,4 @@
-"""Shows a live shape the whole swarm's users and statistics, as Locust's master would."""
+"""Gives a live LoadTestShape the user count and statistics of the whole swarm, as Locust's master would."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from locust.stats import RequestStats
 from . import pipe
 from .swarm_runner import fill
 
-#: The first look at the statistics waits this long for them, so that an agent that joins does not decide on none.
+#: A shape's first read of the statistics waits this long, so that a joining agent does not decide on empty statistics.
 FIRST_WAIT_SECONDS = 3
 
 
 class _Overlay:
-    """Passes everything on to an object, except the attributes that it computes."""
+    """A proxy for `real` that overrides the attributes in `computed`."""
 
     def __init__(self, real: Any, **computed: Callable[[], Any]) -> None:
         vars(self).update(_real=real, _computed=computed)
@@ -49,7 +49,7 @@ class ShapeView:
         return self._own if self._swarm is None else self._swarm
 
     def take(self, entries: list[dict[str, Any]]) -> None:
-        """Totals that lack an agent may be lower than the last ones, and are left out."""
+        """Updates the statistics. Ignores totals that are lower than the last ones, as when an agent is missing."""
         if self._swarm is not None and sum(each["requests"] for each in entries) >= self._swarm.total.num_requests:
             now = time.time()
             fill(self._swarm, entries, self._updated_at, now)

@@ -1,4 +1,4 @@
-"""Fills the runner of the command, which runs no user, with the statistics of the swarm."""
+"""Copies the swarm's statistics into the Locust runner of the CLI command's process, which runs no users itself."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Failure(Exception):
 
 
 def error_of(text: str) -> Exception | str:
-    """Rebuilds an error, because Locust's reports show a text and an exception differently."""
+    """Rebuilds an exception from its `repr`, because Locust's reports show strings and exceptions differently."""
     call = re.fullmatch(r"""(\w+)\(('.*'|".*")\)""", text, re.DOTALL)
     try:
         message = ast.literal_eval(call[2]) if call else None
@@ -45,7 +45,7 @@ def error_of(text: str) -> Exception | str:
 
 
 def fill(all_stats: Any, entries: list[dict[str, Any]], since: float | None, now: float) -> None:
-    """Sets Locust's statistics to the swarm's totals. What is new counts for the rates after `since`, if given."""
+    """Sets Locust's statistics to the swarm's totals. If `since` is given, also updates the per-second rates."""
     seconds = range(0) if since is None else range(min(int(since), int(now) - 1), int(now))
     for entry in entries:
         target = all_stats.get(entry["name"], entry["method"])
@@ -78,7 +78,7 @@ def _fill_entry(target: Any, entries: list[dict[str, Any]], seconds: range, now:
 
 
 def _spread(per_second: dict[int, int], count: int, seconds: range) -> None:
-    """Divides what is new among the seconds since the last report."""
+    """Spreads `count` new requests or failures evenly over the seconds since the last report."""
     for index, second in enumerate(seconds):
         if (share := (count + index) // len(seconds)) > 0:
             per_second[second] = per_second.get(second, 0) + share
@@ -93,18 +93,18 @@ class Swarm:
         self._is_over = False
         self._updated_at = time.time()
         type(runner).user_count = property(lambda _runner: self.user_count)
-        # The plan starts the users and follows the shape, for which `main` waits.
+        # Disable the runner's ramp and shape, which the plan handles. Locust's `main` waits on `shape_greenlet`.
         runner.start = lambda *_, **__: None
         runner.start_shape = lambda: setattr(runner, "shape_greenlet", runner.greenlet.spawn(Event().wait))
         runner.stop = runner.quit = lambda *_, **__: self.stop()
 
     def stop(self) -> None:
-        """A listener of the file calls this, for example when the swarm's ratio of failures is too high."""
+        """Asks the swarm to stop. A listener in the locustfile may call this, for example on too many failures."""
         if not self._is_over:
             pipe.send({"kind": "stop"})
 
     def follow(self, before_end: Callable[[], None] = lambda: None) -> Any:
-        """Returns the greenlet that takes the command's messages, and at last lets `main` go on to its reports."""
+        """Starts a greenlet that handles the CLI's messages and finally lets Locust's `main` write its reports."""
         greenlet = gevent.spawn(self._follow, before_end)
         greenlet.link_exception(lambda _greenlet: os._exit(2))
         return greenlet
@@ -136,10 +136,10 @@ class Swarm:
         self.is_complete = False
 
     def end_run(self) -> None:
-        """Only a master has something to do here."""
+        """Called when a run has ended. Only the `Master` subclass does anything here."""
 
     def take(self, letter: dict[str, Any]) -> None:
-        """Only a master gets messages from the processes that run the users."""
+        """Handles a message from a worker. Only the `Master` subclass receives such messages."""
 
     def set_state(self, is_running: bool) -> None:
         self.runner.state = runners.STATE_RUNNING if is_running else runners.STATE_STOPPED
@@ -162,13 +162,13 @@ class Swarm:
             self._count_error(error, now)
         self.runner.exceptions = {}
         for each in report["exceptions"]:
-            # Locust shows the message without the type and the place, and has one row for each traceback.
+            # Strip the type and location from the message and keep one row per traceback, as Locust does.
             message = re.sub(r"^\w+(: |(?= \(|$))| \([^()]+:\d+\)$", "", each["reason"])
             row = {"count": 0, "msg": message, "traceback": each["sample"], "nodes": {"local"}}
             self.runner.exceptions.setdefault(hash(each["sample"]), row)["count"] += each["count"]
 
     def _shares(self, users: int) -> dict[str, float]:
-        """The HTML report draws the ratio of the tasks from these."""
+        """Returns the user count of each class, from which Locust's HTML report draws the task ratios."""
         fixed = {user: getattr(user, "fixed_count", 0) for user in self.environment.user_classes}
         weights = sum(user.weight for user, count in fixed.items() if not count) or 1
         rest = max(0, users - sum(fixed.values()))

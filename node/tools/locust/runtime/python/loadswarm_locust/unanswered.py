@@ -1,6 +1,6 @@
-"""Finds the request that a user is stopped in, which Locust would leave out of its results.
+"""Finds the request that is in flight when a user is stopped, which Locust would leave out of its results.
 
-The rule for an overdue request is that of all other tests (node/engine/session/answers.ts).
+A request counts as overdue by the same rule as in all other tests (node/engine/session/answers.ts).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _CLIENTS = {"locust.clients", "locust.contrib.fasthttp"}
 
 
 class Answers:
-    """Holds how long the requests of this process have taken."""
+    """Tracks the mean and maximum response time in this process, to decide when a request is overdue."""
 
     def __init__(self) -> None:
         self._count = 0

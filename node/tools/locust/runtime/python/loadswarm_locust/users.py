@@ -17,17 +17,17 @@ from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING
 from . import pipe
 from .results import Results
 
-#: A user that is stopped during a request has this long to record it, so that the target's count equals ours.
+#: A user that is stopped during a request gets this long to finish it, so that our count matches the target's.
 REQUEST_GRACE_SECONDS = 0.5
 
-#: Clients that block the process can keep the batches from being sent for long, although their requests go on.
+#: Users send a heartbeat at this interval, because blocking clients can delay the batches while requests continue.
 ALIVE_SECONDS = 1
 
 logger = logging.getLogger("locust.runners")
 
 
 def note_unhandled(error: BaseException) -> None:
-    """Locust exits with code 2 after an exception outside the users."""
+    """Logs an exception from outside the users, and sets the flag that makes Locust exit with code 2."""
     logger.critical("Unhandled exception", exc_info=error)
     locust.log.unhandled_greenlet_exception = True
 
@@ -66,7 +66,7 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
-            # Locust passes these three with every request, and collecting them in a dictionary would take longer.
+            # Unused, but naming the three is faster than letting `**_` collect them for every request.
             context: Any = None,
             start_time: Any = None,
             url: Any = None,
@@ -89,7 +89,7 @@ class Users:
                 finishing.discard(getcurrent())
                 raise GreenletExit
 
-        # As long as Locust had the two older events, its statistics came from them.
+        # Older Locust versions build their statistics from `request_success` and `request_failure`, so use those.
         if hasattr(events, "request_success"):
             self._hooks = [events.request_success, events.request_failure]
             events.request_success._handlers.append(on_request)
@@ -149,7 +149,7 @@ class Users:
             self._results.completed_ms.append(1000 * (perf_counter() - since))
 
     def stop(self, numbers: list[int], timeout_seconds: float) -> None:
-        """Returns at once. As under Locust, a user may continue its task for the timeout, and then runs `on_stop`."""
+        """Stops users without blocking. As in Locust, each may finish its task within the timeout, then `on_stop`."""
         busy = []
         for user in [self.running.pop(number) for number in numbers]:
             if user is None or user._greenlet.dead or user._greenlet in self._leaving:
@@ -166,7 +166,7 @@ class Users:
             self._cut_short(busy)
 
     def leave(self) -> None:
-        """Ends the calling user, whose `on_stop` must then not be cut short."""
+        """Ends the calling user, and marks it so that `stop` does not interrupt its `on_stop`."""
         self._leaving.add(getcurrent())
         raise GreenletExit
 
@@ -177,14 +177,14 @@ class Users:
             self._cut_short(late)
 
     def _cut_short(self, greenlets: list[Any]) -> None:
-        """Interrupts the users that sleep at once, and the others after the request that they may be waiting for."""
+        """Interrupts sleeping users immediately, and other users after their current request."""
         for greenlet in greenlets:
             if greenlet.gr_frame is not None and greenlet.gr_frame.f_code.co_name == "sleep":
                 self._interrupt(greenlet)
             else:
                 self._finishing.add(greenlet)
         for hook in self._hooks:
-            # This listener must be the last, because it keeps those after it from running.
+            # Move this listener to the end, because it raises GreenletExit and later listeners would not run.
             others = [each for each in hook._handlers if each is not self._end_if_finishing]
             hook._handlers = [*others, self._end_if_finishing]
         if waiting := [each for each in greenlets if each in self._finishing]:
@@ -203,7 +203,7 @@ class Users:
         greenlet.kill(block=False)
 
     def join(self) -> None:
-        """Waits for the users that were stopped, and ends those that the file has spawned through the runner."""
+        """Waits for the stopped users, and kills any users that the locustfile has spawned through the runner."""
         group = self._environment.runner.user_greenlets
         gevent.killall([each for each in group if each not in self._own], block=False)
         self._stopping.join()

@@ -1,4 +1,4 @@
-"""Finds out which variables of the environment the user's own code reads."""
+"""Finds out which environment variables the user's own code reads."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from typing import Any, Callable, Iterable
 from .loading import is_own_file
 from .owners import name_of
 
-#: These modules pass a read on, so the code that has called them is the reader.
+#: Stack frames in these modules are skipped when looking for the code that read a variable.
 _BETWEEN = ("os", "collections.abc", "_collections_abc")
 _ACCESS = ("environ", "getenv")
-#: A shorter text would match variables that the file has nothing to do with.
+#: Matches strings that look like variable names. Under three characters, unrelated variables would match.
 _LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
 
 
@@ -40,7 +40,7 @@ def watch(on_read: Callable[[str, bool], None], only_missing: bool) -> None:
 
 
 class Reads:
-    """Records what is read while the locustfiles are imported, and adds what their source shows."""
+    """Records the variables read while the locustfiles are imported, and adds those found in their source."""
 
     def __init__(self) -> None:
         self._own: set[str] = set()
@@ -53,14 +53,14 @@ class Reads:
         texts = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
         keys = [key for node in nodes if (key := _key_of(node)) is not None]
         written = [key.value for key in keys if isinstance(key, ast.Constant) and isinstance(key.value, str)]
-        # A library such as decouple reads the names that the user's code gives it.
+        # Include variables that a library such as decouple has read, if the user's code has the name as a string.
         names = {*written, *(self._foreign & texts)}
-        # Code that has copied the whole environment has read every name, which says nothing of what it needs.
+        # Ignore the recorded reads if the code has read every variable, as it does when it copies the environment.
         if not self._own >= self._inherited & set(os.environ):
             names |= self._own
         uses = sum(isinstance(node, (ast.Attribute, ast.Name)) and name_of(node) in _ACCESS for node in nodes)
         fields = [name for node in nodes for name in _settings_of(node)]
-        # A helper such as setting("BASE_URL") gets its names as strings.
+        # If a helper such as setting("BASE_URL") may read variables, guess that upper-case strings are their names.
         guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if fields or uses > len(written) else set()
         prefixes = sorted(text for text in guessed if text.endswith("_"))
         return {"names": sorted({*names, *guessed, *fields} - set(prefixes)), "prefixes": prefixes}
@@ -69,7 +69,7 @@ class Reads:
 def _key_of(node: Any) -> Any:
     """Returns the expression that names the variable, if the node reads one."""
     if isinstance(node, ast.Subscript) and name_of(node.value) == "environ":
-        # Python 3.8 wraps the key in a further node.
+        # Python 3.8 wraps the key in an `ast.Index` node.
         return node.slice.value if type(node.slice).__name__ == "Index" else node.slice  # type: ignore[attr-defined]
     if isinstance(node, ast.Compare) and name_of(node.comparators[0]) == "environ":
         return node.left
@@ -80,7 +80,7 @@ def _key_of(node: Any) -> Any:
 
 
 def _settings_of(node: Any) -> list[str]:
-    """A class of pydantic-settings reads a variable for each of its fields."""
+    """Returns the variables that a pydantic-settings class reads, which is one for each field."""
     if not isinstance(node, ast.ClassDef) or "BaseSettings" not in map(name_of, node.bases):
         return []
     return [name_of(each.target).upper() for each in node.body if isinstance(each, ast.AnnAssign)]

@@ -1,4 +1,4 @@
-"""The process that runs an agent's share of the users. ../../messages.ts defines what it is told."""
+"""Entry point of the process that runs an agent's share of the users. ../../messages.ts defines its messages."""
 
 from __future__ import annotations
 

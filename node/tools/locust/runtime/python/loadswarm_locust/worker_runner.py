@@ -1,4 +1,4 @@
-"""Adds to runner.py what a worker does with its master at the start and the end of a run."""
+"""Extends runner.py with a Locust worker's exchanges with its master at the start and the end of a run."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ class AgentWorker(AgentRunner):
         link.on_target = lambda change: pipe.send({"kind": "target", **change})
 
     def run(self, hosts: list[str]) -> None:
-        # The run time starts when the workers are ready, and in Locust it does not include the master's `init`.
+        # Wait for the master's `init` before reporting ready, so that it is not part of the run time, as in Locust.
         self._link.ask(protocol.LOADED, None, protocol.INITIALISED)
         self._link.stop_reading()
         super().run(hosts)
 
     def _has_all_statistics(self) -> bool:
-        """A worker resets its statistics with each report."""
+        """Always False, because a worker resets its statistics with each report to the master."""
         return False
 
     def _on_deals(self) -> None:
@@ -60,12 +60,12 @@ class AgentWorker(AgentRunner):
         self._runner.worker_state = self._runner.state
 
     def _fire(self, event: str) -> None:
-        # Locust 1 fires the events of a test only on the master.
+        # Fires a test event, except in Locust 1, which fires these events only on the master.
         if HAS_DISPATCHER:
             super()._fire(event)
 
     def _target_count(self, of_swarm: int, own: int) -> int:
-        """A worker of Locust knows only its own users, and files divide rates by their number."""
+        """As in Locust, a worker's target counts only its own users, because locustfiles divide rates by it."""
         return of_swarm if self._link.kind == "events" else own
 
     def _complete_spawning(self, total: int) -> None:
@@ -75,7 +75,7 @@ class AgentWorker(AgentRunner):
         super()._complete_spawning(total)
 
     def _on_quit(self, hands_over: bool = True) -> None:
-        """As in Locust, this ends one worker, and the master ends the run after the last."""
+        """As in Locust, quitting ends only this worker. The master ends the run when the last worker has quit."""
         if self._link.kind != "events" and not self._link.is_alone and not self._ending.is_set():
             self._has_quit = True
             self._stop_all(self._timeout_seconds())
@@ -90,7 +90,7 @@ class AgentWorker(AgentRunner):
             self._final_outcome = super()._outcome()
 
     def _outcome(self) -> tuple[Any, bool]:
-        """The master decides the exit code. A file that was written for one process may also set it in a task."""
+        """The master decides the exit code, except that a file written for one process may set it in a task."""
         return self._final_outcome or super()._outcome()
 
     def _end(self) -> None:
