@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { TOOLS } from "../../node/tools/table.ts";
-import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
+import { CODE_FILES, FILES, type Import, IMPORTS, read } from "./repository.ts";
 
 /** Each of these files of `node/` starts a process or a thread that needs the tools. No other file imports their table. */
 const TABLE_IMPORTERS = [
@@ -276,6 +276,15 @@ describe("a tool", () => {
       return toolOf(to) !== undefined && toolOf(to) !== toolOf(from);
     });
     assert.deepEqual(outside.map(describeImport), []);
+  });
+
+  it("that is one folder and one row, as JMeter is, is named nowhere else", () => {
+    const naming = FILES.filter((file) => /^node\/(?!tools\/jmeter\/)/.test(file)).flatMap((file) =>
+      Array.from(read(file).matchAll(/^.*(jmeter|\bjmx\b)/gim), () => file),
+    );
+    // The two files of the table each import it and list it.
+    const [flags, table] = ["node/tools/flags.ts", "node/tools/table.ts"];
+    assert.deepEqual(naming, [flags, flags, table, table]);
   });
 
   it("has a row whose parts are type-checked", () => {
