@@ -103,7 +103,7 @@ async function dispatch<N extends CommandName>(name: N, argv: readonly string[],
   return await command({ values, positionals, io });
 }
 
-/** The load threads of a solo run start now, because they take as long to load as the command itself. */
+/** Starts the load threads of a single-agent run early, because they take as long to load as the command itself. */
 async function spareThreadsFor({ values, positionals }: Invocation<"run">): Promise<Disposable | null> {
   if (values.agents > 1 || toolOfFile(positionals[0]!)?.traits.hasCode) return null;
   const [{ usableCores }, { startSpareThreads }] = await Promise.all([
@@ -132,7 +132,7 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env" | "sen
   const message = error instanceof Error ? error.message : String(error);
   const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
   const faults = error instanceof PlanError ? `${formatDiagnostics(error.file, error.faults)}\n` : "";
-  // The hint about a plan is a single line, so a line feed in it comes from the name of a file.
+  // A hint for a plan error is one line. Any line feed in it comes from a file name, so do not split there.
   const lines = hint === "" ? [] : known && error.code.startsWith("PLAN_") ? [hint] : hint.split("\n");
   const text = [`${known ? "" : "internal error: "}${message}`, ...lines.map((line) => `  ${line}`)]
     .map(printable)

@@ -13,10 +13,9 @@ export function boundHeap(): void {
   // when it has grown by 30 % instead of 100 %.
   setFlagsFromString("--semi-space-growth-factor=1");
   setFlagsFromString("--heap-growing-percent=30");
-  // So little survives in a young generation that waking four helper threads costs more than copying it.
+  // Few objects survive a young-generation collection, so waking four helper threads costs more than it saves.
   setFlagsFromString("--no-parallel-scavenge");
-  // Load threads start with the 16 MiB semi-spaces that they would reach anyway, because they depend on rare
-  // collections.
+  // Load threads need rare collections, so they start with the 16 MiB semi-spaces that they would grow to anyway.
   setFlagsFromString("--min-semi-space-size=16");
 }
 
@@ -30,8 +29,8 @@ export function boundHeap(): void {
 export const MALLOC = { MALLOC_MMAP_THRESHOLD_: "32768" } as const;
 
 /**
- * Returns the variable that gives an agent a compile cache of its own. V8 rejects code that was cached under other flags
- * than those of `boundHeap`, so agents and the other commands would keep replacing each other's entries in a shared one.
+ * Returns the environment variable that gives agents a separate compile cache. `boundHeap` changes V8's flags, and V8
+ * rejects code cached under other flags, so agents and other commands would keep overwriting a shared cache.
  */
 export function agentCompileCache(shared: string | undefined): { readonly NODE_COMPILE_CACHE?: string } {
   return shared ? { NODE_COMPILE_CACHE: `${shared}/agent` } : {};

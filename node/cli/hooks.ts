@@ -14,23 +14,26 @@ export interface OutChoice {
   readonly out: readonly string[];
   /** If false, `experimental-prometheus-rw` is left to the local agents, which push their own series. */
   readonly pushesK6Series: boolean;
-  /** The agents that the command starts, each with this many load threads, or those that it publishes to. */
+  /** For `run`, the number of local agents and their load threads. For `publish`, access to the swarm's members. */
   readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly Member[]> };
   /** The value of `--python`. */
   readonly python: string | null;
 }
 
 export interface CommandHooks {
-  /** Carries out `run` or `publish` if one of its arguments is a file of the tool. */
+  /** Wraps `run` or `publish` if one of the arguments is a file of this tool. `command` runs the wrapped command. */
   around?(argv: readonly string[], io: Io, command: () => Promise<number>): Promise<number>;
   /** Returns more options for the agents that `run` starts. */
   agentOptions?(values: Invocation<"run">["values"], io: Io): Partial<Invocation<"run">["values"]>;
-  /** Returns what happens with the final summary, before it is printed. */
+  /** Returns a callback that receives the final summary before it is printed. */
   afterRun?(
     loaded: LoadedPlan,
     values: SourceValues & { readonly "allow-target"?: readonly string[] },
   ): FollowOptions["afterRun"];
-  /** Follows a run with the outputs of `--out`, or in a way of its own. The plan that it returns must be published in place of `loaded`. */
+  /**
+   * Creates a follower that writes the outputs of `--out` or does other work for the tool. The caller must publish the
+   * returned plan in place of `loaded`.
+   */
   follow?<L extends LoadedPlan>(
     loaded: L,
     choice: OutChoice,
@@ -39,9 +42,9 @@ export interface CommandHooks {
   ): Promise<Follower & { loaded: L }>;
   /** Returns a warning if the test needs the hook `follow`, which `publish --detach` and `breakpoint` do not call. */
   unfollowedWarning?(loaded: LoadedPlan): string | null;
-  /** Takes the place of `debug` for a tool that has no runtime. Resolves to the exit code. */
+  /** Replaces `debug` for a tool that does not run in load threads. Resolves to the exit code. */
   debug?(plan: Plan, guard: GuardPolicy, values: Invocation<"debug">["values"], io: Io): Promise<number>;
-  /** Returns the document of one step of `breakpoint`, which then raises the number of users and not a rate. */
+  /** Returns the plan document for one step of `breakpoint`. With this hook, `breakpoint` raises users instead of a rate. */
   withUsers?(document: Document, users: number, durationMs: number): object;
   /** Returns the plan for a text that `convert` recognises as neither HAR nor curl. */
   convert?(file: string, text: string, invocation: Invocation<"convert">, hint: string): Promise<object>;

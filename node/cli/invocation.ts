@@ -17,7 +17,7 @@ export interface Invocation<N extends CommandName> {
 export interface Adaptation {
   /** If true, `--out experimental-prometheus-rw` writes the series of k6 instead of our own. */
   readonly usesK6Names?: boolean;
-  /** Loads the test in place of the command, for options that have no flag in `run`. */
+  /** Replaces the command's own loading of the test, to support options that `run` has no flag for. */
   load?(swarm?: Pick<SourceValues, "swarmZones">): Promise<Loaded>;
   /** Returns the options for following the run that differ from the command's own. */
   follow?(loaded: Loaded, usual: FollowOptions): Partial<FollowOptions>;

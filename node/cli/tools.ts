@@ -9,11 +9,11 @@ import type { CommandHooks, OwnCommand } from "./hooks.ts";
 export interface CommandTool extends Pick<LoaderTool, "kind" | "traits" | "hasFile"> {
   /** `plan-capacity` and `up --for` size a swarm by these figures. */
   readonly cost: Cost;
-  /** A file of the tool names no hosts, zones or program, so `run` starts its agent while the file is being loaded. */
+  /** Set if this tool's files name no hosts, zones or program, so that `run` can start its agent during loading. */
   readonly startsAgentEarly?: true;
   /** Changes what loadswarm's own commands do with such a test. */
   hooks?(): CommandHooks;
-  /** Takes the tool's own command line as `loadswarm KIND`. `summary` is its line in the help. */
+  /** The subcommand that accepts the tool's own command line, such as `loadswarm k6`. `summary` is its help line. */
   readonly command?: { readonly summary: string; load(): Promise<OwnCommand> };
 }
 
@@ -23,7 +23,7 @@ export function toolOf(plan: Plan): CommandTool {
   return COMMAND_TOOLS.of(plan);
 }
 
-/** Returns undefined if only the content of the file can tell. */
+/** Returns the tool for a file name, or undefined if the name alone does not identify one. */
 export function toolOfFile(name: string): CommandTool | undefined {
   return COMMAND_TOOLS.all().find((tool) => tool.hasFile?.(name));
 }

@@ -5,7 +5,7 @@ import { vuLimitWarning } from "../engine/vu-limit.ts";
 import type { Plan } from "../plan/types.ts";
 import { warn } from "./warnings.ts";
 
-/** `loadThreads` is the total of all agents. */
+/** `loadThreads` is the total over all agents. */
 export function warnAboutVus(plan: Plan, loadThreads: number, io: Pick<Io, "stderr">): void {
   const warning = vuLimitWarning(plan, loadThreads);
   if (warning !== null) warn(warning, io);

@@ -9,7 +9,7 @@ export function warn(warning: string, io: Pick<Io, "stderr">): void {
   io.stderr.write(`warning: ${printable(warning)}\n`);
 }
 
-/** Prints a warning of the loader, with as much of its place as is known. */
+/** Prints a loader warning, with its file and line if they are known. */
 export function printWarning(warning: string | Warning, io: Pick<Io, "stderr">): void {
   const {
     file,

@@ -32,20 +32,17 @@ export interface SelfDescription {
   readonly api: string;
   /** The weight is the agent's capacity relative to other agents, measured in worker threads. */
   readonly weight: number;
-  /**
-   * This is the minimum time from publishing to the first arrival, in which the plan must reach all members. It is 0
-   * for a standalone agent.
-   */
+  /** The minimum delay from publishing to the first arrival, which lets the plan reach all members. 0 for a lone agent. */
   readonly startLeadMs: number;
-  /** If this is true, the load threads need time to start, and the shell answers `preload` effects. */
+  /** True if the load threads need time to start. The machine then emits `preload` effects and waits for `preloaded`. */
   readonly startsCold?: boolean;
-  /** This is the agent's protocol level (view/levels.ts). The default is 0. */
+  /** The agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
-  /** This is present if a process that was killed during a run has left its state, with a signature for each of its agents. */
+  /** State left by a process that was killed during a run, with signatures by the dead agents that this one replaces. */
   readonly inherited?: { readonly state: StableState; readonly predecessors: readonly Predecessor[] };
 }
 
-/** This pairs a member of the agreed view with its current share of the rate, from 0 to 1. */
+/** A member of the agreed view, with its current share of the rate from 0 to 1. */
 export interface MemberShare {
   readonly member: MemberRecord;
   readonly share: number;
@@ -87,11 +84,11 @@ export type In =
       readonly document: string;
       readonly planHash: string;
       /**
-       * This is the hash of the idempotency key. The same key always names the same run. Without a key, a plan maps to
-       * one run until that run ends.
+       * The hash of the idempotency key. The same key always names the same run. Without a key, publishing the same
+       * plan again gives the same run until that run ends.
        */
       readonly keyHash: string | null;
-      /** If this is set, a key that has no run yet takes the plan's active run (common/join-key.ts). */
+      /** If true and the key is new, join the plan's active run instead of starting another (common/join-key.ts). */
       readonly joins?: boolean;
       readonly permit?: string;
       /** The plan needs agents of at least this protocol level. */
@@ -138,7 +135,7 @@ export type Reply =
   | { readonly kind: "published"; readonly run: RunRecord; readonly created: boolean }
   | { readonly kind: "stopped"; readonly runs: readonly RunId[] }
   | { readonly kind: "scaled"; readonly run: RunRecord; readonly fromMs: number | null }
-  /** The run ends before the change would take effect, or it has reached the limit of rate changes. */
+  /** The rate was not changed: the run would end first ("over"), or has had too many changes ("tooOften"). */
   | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
   /** This agent sees no majority of its swarm, so the majority would not receive the change or the new run. */
   | { readonly kind: "noQuorum" }
@@ -147,9 +144,9 @@ export type Reply =
   | { readonly kind: "tooManyRuns" }
   /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */
   | { readonly kind: "keySpent" }
-  /** These members are too old for the plan. */
+  /** These members run a release that is too old for the plan. */
   | { readonly kind: "needsUpgrade"; readonly members: readonly MemberId[] }
-  /** No member is in these zones, which the plan names. */
+  /** The plan needs these zones, but no member is in them. */
   | { readonly kind: "missingZones"; readonly zones: readonly string[] };
 
 export type Effect =
@@ -197,9 +194,9 @@ export type Effect =
   | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
   /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
   | { readonly kind: "release"; readonly run: RunId }
-  /** The shell replaces the stable state before it executes the next effect. If it cannot, it must void the old one. */
+  /** The shell writes this state to disk before it executes the next effect. If that fails, it invalidates the old file. */
   | { readonly kind: "store"; readonly state: StableState | null }
-  /** This agent has restarted so often that it waits before it asks for a share. */
+  /** This agent has restarted so often that it waits `forMs` before it asks to join. */
   | { readonly kind: "joinPostponed"; readonly restarts: number; readonly forMs: number }
   | { readonly kind: "reply"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }

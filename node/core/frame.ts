@@ -27,28 +27,22 @@ export interface PeerStatus {
    * The lineage was founded at this time, by its founder's clock. Of two idle lineages, agents follow the older one.
    */
   readonly bornMs: number;
-  /**
-   * This is the sender's activity: 2 while a run is scheduled or running, and 0 otherwise. A busy lineage never yields
-   * to another.
-   */
+  /** The sender's activity: 2 while a run is scheduled or running, otherwise 0. A busy swarm never merges into another. */
   readonly rank: 0 | 2;
-  /** This is the number of the newest view that the sender has adopted. */
+  /** The number of the newest view that the sender has adopted. */
   readonly view: number;
   /**
    * This 32-bit digest covers the members and runs that the sender knows. A lasting difference between two peers means
    * that an update was missed.
    */
   readonly digest: number;
-  /**
-   * This digest covers who started and stopped each run, and when. It is 0 if the sender knows no run, and 0 is decoded
-   * as absent.
-   */
+  /** A digest of who started and stopped each run, and when. It is absent (0 on the wire) if the sender knows no run. */
   readonly runs?: number;
   /** The frame was sent at this swarm time. */
   readonly sentAtMs: number;
   /** The sender enters idle mode in this window unless it learns of activity first. */
   readonly idleFrom: number;
-  /** A long lease that the sender knows of may cover windows up to this one. It is absent once that has passed. */
+  /** The last window covered by any long lease that the sender knows of. It is absent once that window has passed. */
   readonly longLeaseUntil?: number;
 }
 
@@ -74,7 +68,7 @@ export interface View {
 /** A view change describes how a view differs from its predecessor. */
 export interface ViewChange {
   readonly fromWindow: number;
-  /** These are the members that were lost or have left, as ascending positions in the previous view. */
+  /** The members that were lost or have left, as ascending positions in the previous view. */
   readonly removed: readonly number[];
   /** The members are sorted by ascending id. */
   readonly added: readonly ViewMember[];
@@ -87,7 +81,7 @@ export interface ViewChange {
  * previous view.
  */
 export interface Commit {
-  /** This is the number of the view that the commit creates. */
+  /** The number of the view that the commit creates. */
   readonly number: number;
   readonly ballot: number;
   readonly change: ViewChange;
@@ -103,11 +97,11 @@ export interface Chain {
   readonly commits: readonly Commit[];
 }
 
-/** Members add these terms to their heartbeats while the swarm is short of CPU (agreement/failure-detector/slowdown.ts). */
+/** Extra fields of heartbeats while any member is short of CPU (agreement/failure-detector/slowdown.ts). */
 export interface HeartbeatTerms {
   /** The senders are short of CPU themselves, and ask all members to stretch their timeouts by this factor. */
   readonly slowdown?: number;
-  /** A quorum of such heartbeats gives a lease that no link failure shortens. */
+  /** A quorum of heartbeats with this flag gives a lease that keeps its full length even if links fail. */
   readonly grantsLongLease?: true;
 }
 
@@ -139,7 +133,7 @@ export interface Ballot {
   /** The ballot number is the window in which the ballot was opened, so ballot numbers only increase. */
   readonly ballot: number;
   readonly change: ViewChange;
-  /** This stands for a large change that the sender has sent before. The lists of `change` are then empty. */
+  /** The hash of a large change that the sender has already sent in full. The lists in `change` are then empty. */
   readonly changeDigest?: number;
   readonly votes: Bitset;
   readonly locks: Bitset;
@@ -166,7 +160,7 @@ export interface Suspicion {
  * section 8).
  */
 export interface Echo {
-  /** This is the `sentAtMs` of the frame being echoed. */
+  /** The `sentAtMs` of the frame that is being echoed. */
   readonly sentAtMs: number;
   /** The sender held the timestamp for this many milliseconds before returning it. */
   readonly heldMs: number;
@@ -179,11 +173,11 @@ export interface Echo {
 export interface Report {
   readonly since: number;
   readonly snapshot: Snapshot;
-  /** This is true if the snapshot has only the series that changed after `since`. Otherwise it has all or none. */
+  /** True if the snapshot has only the series that changed after `since`. Otherwise it has all series or none. */
   readonly isSeriesDelta?: boolean;
 }
 
-/** This is a piece of a long list of series. The report or part that the list belongs to comes with the last piece. */
+/** One chunk of a list of series that is too long for a frame. The last chunk comes with the `Report` or `Part`. */
 export interface SeriesSlice {
   /** This many series of the list came in earlier frames on the same link. */
   readonly offset: number;
@@ -196,10 +190,7 @@ export interface Scope {
   readonly view: number;
   /** The receiver responds on behalf of all these members, which may or may not include itself. */
   readonly ask: Bitset;
-  /**
-   * The query is not routed through these members, because they have not responded or lie on the path that it came
-   * from.
-   */
+  /** The query must not be routed through these members, because they did not respond or it has already passed them. */
   readonly avoid: Bitset;
   /**
    * If this set is empty, each queried member returns its own results. Otherwise the query asks for the results of
@@ -217,14 +208,14 @@ export interface Scope {
 export interface Query {
   readonly id: number;
   readonly run: RunId;
-  /** The sender already has these reports of departed members and wants only newer ones. */
+  /** The reports of departed members that the sender already has. It wants only newer ones. */
   readonly have: readonly { readonly member: MemberId; readonly sequence: number }[];
   readonly scope?: Scope;
   /** The sender wants the time series from this interval on. */
   readonly fromPoint?: number;
   /** The sender wants to know whether any interval before `fromPoint` has changed since this swarm time. */
   readonly sinceMs?: number;
-  /** The sender has the recent seconds of a long run before this one. */
+  /** For a long run, the sender already has the recent per-second points before this second. */
   readonly fromSecond?: number;
   /** The sender needs only totals and thresholds, so series may be folded (metrics/series/folding.ts). */
   readonly isFolded?: boolean;
@@ -232,7 +223,7 @@ export interface Query {
 
 /** A part is the combined results of some members of a view. It includes each member's report at most once. */
 export interface Part {
-  /** These are the queried members that this part accounts for. */
+  /** The queried members that this part accounts for. */
   readonly heard: Bitset;
   /**
    * Among the `heard` members, `reported` marks those whose own report is in the totals, and `done` marks those that
@@ -240,22 +231,19 @@ export interface Part {
    */
   readonly reported: Bitset;
   readonly done: Bitset;
-  /** Among the `heard` members, these are ready for a run that must be prepared. The set may be absent if it is empty. */
+  /** The `heard` members that have finished preparing the run, such as fetching its files. May be absent if empty. */
   readonly ready?: Bitset;
-  /** This is the swarm time of the newest included report, or 0 if there is none. */
+  /** The swarm time of the newest included report, or 0 if there is none. */
   readonly atMs: number;
   /** These members were queried by a neighbour and did not respond, or responded only in part. */
   readonly failed: Bitset;
   readonly totals: Totals;
   readonly intervals: readonly Interval[];
-  /** This is true if an interval before the requested start of the series has changed. */
+  /** True if an interval before the query's `fromPoint` has changed, so that the requester's copy is out of date. */
   readonly isStale: boolean;
 }
 
-/**
- * This is the response to a query. Reports in the same frame belong to it and cover members that did not respond
- * themselves.
- */
+/** The response to a query. Any `reports` in the same frame are replicas for members that did not respond themselves. */
 export interface QueryResponse {
   readonly id: number;
   /** If this is true, the response is incomplete. More reports or another part follow, possibly late. */
@@ -275,34 +263,34 @@ export interface ForgottenRun {
 export const HANDOVER_KINDS = ["transfer", "received", "backup", "stored", "request"] as const;
 
 /**
- * A "transfer" gives its ranges to the receiver. A "backup" lists those that the receiver takes over if a view removes the
- * sender. "received" and "stored" acknowledge the two by their sequence. A "request" asks for as many iteration numbers
- * as its range has.
+ * A message that moves ranges of iteration numbers between agents. "transfer" gives ranges to the receiver, which
+ * replies "received". "backup" lists ranges that the receiver takes over if the sender is lost, and gets the reply
+ * "stored". Replies repeat `sequence`. "request" asks for as many iteration numbers as its range holds.
  */
 export interface Handover {
   readonly run: RunId;
   readonly kind: (typeof HANDOVER_KINDS)[number];
   readonly sequence: number;
-  /** A backup is made under this view, and may be taken over until `untilMs`. Both are 0 for the other kinds. */
+  /** For "backup", the sender's view and the time until which the ranges may be taken over. Both are 0 for other kinds. */
   readonly view: number;
   readonly untilMs: number;
   readonly ranges: readonly Range[];
 }
 
-/** A receipt lists members of a view that have a decision of a run. */
+/** Lists the members of a view that know of a decision, which is a change to a run (control/decisions.ts). */
 export interface Receipt {
   readonly run: RunId;
   readonly decision: number;
   readonly view: number;
   readonly members: Bitset;
   /**
-   * They had it by this time. In its own receipt an agent sends 0 and the receiver notes the time, because the frame may be
-   * held back until a sandbox has the decision too.
+   * The members knew the decision by this time. An agent sends 0 for itself and the receiver fills in the time, because
+   * the frame may be held back until the agent's sandbox has the decision too.
    */
   readonly byMs: number;
 }
 
-/** Further receipts go into another frame. */
+/** The most receipts in one frame. Any more go into another frame. */
 export const MAX_RECEIPTS = 512;
 
 /** A frame is one message between two agents. An absent field is treated as empty. */

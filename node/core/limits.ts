@@ -16,16 +16,16 @@ export const LEASE_STEP_MS = 100;
 export const LEASE_WINDOWS = 9;
 
 /**
- * The lease lasts only this many windows in short-lease mode, when links are seen to fail. A crash closes links at
- * once, so a shorter value lets the other members take over sooner. They compute the end of a lease from this value and
- * from `LEASE_WINDOWS`, so all agents of a swarm need the same two.
+ * The lease lasts only this many windows while links are seen to fail. A crash closes links at once, so a smaller value
+ * lets the other members take over sooner. Members compute the end of each other's leases from this value and
+ * `LEASE_WINDOWS`, so all agents of a swarm must use the same values.
  */
 export const SHORT_LEASE_WINDOWS = 3;
 
 /**
- * An isolated agent must notice its isolation before the short lease that its peers rely on ends, even if no link
- * closes. In a view of two members that takes this many extra windows, because brief silence of the only peer proves
- * nothing. The takeover is delayed by the same amount.
+ * Extra windows to wait before a takeover in a swarm of two. An isolated agent must notice its isolation before its
+ * short lease is assumed to have ended, even if no link closes. That takes longer with a single peer, whose brief
+ * silence proves nothing.
  */
 export const PAIR_EXTRA_WINDOWS = 1;
 
@@ -44,8 +44,8 @@ export const LEASE_RENEWAL_MS = 1000;
 /** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;
 /**
- * This applies instead during a run while members are short of CPU. They then need more than 2 s to agree and acknowledge,
- * and the arrivals in between would have no owner. With more, two leaves in a row would not fit `SLOW_LEAVE_TIMEOUT_MS`.
+ * Replaces `ACTIVATION_WINDOWS` during a run while members are short of CPU. Agreeing then takes over 2 s, and arrivals
+ * would have no owner meanwhile. With a larger value, two leaves in a row would exceed `SLOW_LEAVE_TIMEOUT_MS`.
  */
 export const SLOW_ACTIVATION_WINDOWS = 8;
 
@@ -84,15 +84,16 @@ export const UNSTABLE_MS = 400;
  */
 export const OPENING_CYCLE_WINDOWS = 4;
 /**
- * A change that admits more agents than this is large. Only those chosen members may open a ballot for it, and each agent
- * gossips its lists once. With a larger value, ballots become most of the work of forming a swarm.
+ * A change that admits more agents than this is large: only a few members may open a ballot for it, and each agent
+ * gossips it in full only once. With a larger value, ballots become most of the work of forming a swarm.
  */
 export const MAX_SMALL_CHANGE = 10;
 /** An agent that waits to be admitted links to at least this many members. With one, a crash would cut it off. */
 export const MIN_CONTACTS = 2;
 /**
- * While such an agent has more links than this, it closes those that it has not needed for `NEWCOMER_SPARE_LINK_MS`. With
- * a smaller number it would dial seeds again, and with a larger one the first members would serve all newcomers.
+ * An agent that is waiting to join and has more than `MAX_NEWCOMER_LINKS` links closes those unused for
+ * `NEWCOMER_SPARE_LINK_MS`. With fewer links it would redial seeds, and with more, all newcomers would load the first
+ * members.
  */
 export const MAX_NEWCOMER_LINKS = 4;
 export const NEWCOMER_SPARE_LINK_MS = 2000;
@@ -100,8 +101,8 @@ export const NEWCOMER_SPARE_LINK_MS = 2000;
 /** A member that sends nothing for this long is suspected. An active member sends a keepalive at least every 500 ms. */
 export const SILENT_MS = 1250;
 /**
- * This silence timeout applies when there is no second observer. It is longer because shorter silences are normal on a
- * network that loses every fifth packet.
+ * Replaces `SILENT_MS` when no second observer can confirm a suspicion. It is longer because shorter silences are
+ * normal on a network that loses every fifth packet.
  */
 export const SILENT_ALONE_MS = 3000;
 /**
@@ -116,14 +117,14 @@ export const SILENT_ROUND_TRIPS = 8;
  */
 export const DEGRADED_MS = 1000;
 /**
- * This replaces `DEGRADED_MS` when there is only one neighbour. It must be no longer than `PAIR_EXTRA_WINDOWS` allows,
- * and no shorter than the delay of a packet that is lost three times in a row.
+ * Replaces `DEGRADED_MS` when there is only one neighbour. It must be no longer than `PAIR_EXTRA_WINDOWS` allows, and
+ * no shorter than the delay of a packet that is lost three times in a row.
  */
 export const DEGRADED_ALONE_MS = 2000;
 /**
- * An agent that has recently heard less than this fraction of its neighbours considers itself isolated and suspects no
- * member. A higher value would silence members of a majority whose neighbours happen to be lost, and a lower one would
- * have no effect.
+ * An agent that has recently heard less than this fraction of its neighbours considers itself isolated and suspects
+ * nobody. With a higher value, healthy members that lost many neighbours could not suspect them. A lower one has no
+ * effect.
  */
 export const ISOLATED_BELOW = 0.25;
 /**
@@ -131,14 +132,11 @@ export const ISOLATED_BELOW = 0.25;
  * such interval below `SILENT_MS`.
  */
 export const RECENTLY_HEARD_MS = 750;
-/**
- * An agent that was itself stalled for this long suspects no member for the silence in that time, and enters
- * short-lease mode.
- */
+/** After stalling for this long, an agent does not blame other members for their silence, and uses the short lease. */
 export const STALL_MS = 1000;
 /**
- * A member whose frame came late, but before it was suspected, may be running short of CPU without knowing it yet. For
- * `lastsMs`, its silence timeout grows by `factor` times that delay, up to `SILENT_MS`. Delays below `minMs` are usual.
+ * A member whose frame is at least `minMs` late, but that is not suspected yet, may be running short of CPU. For
+ * `lastsMs`, its silence timeout grows by `factor` times that delay, and by at most `SILENT_MS`.
  */
 export const LATE_MEMBER = { minMs: 200, factor: 2, lastsMs: 3000 } as const;
 /** The silence timeout grows by this multiple of the delay of the agent's own turns. */
@@ -146,26 +144,26 @@ export const LAG_FACTOR = 3;
 
 /** These values decide when an agent is short of CPU, and how far the swarm then stretches its timeouts. */
 export const SLOWDOWN = {
-  /** A turn that is less late than this does not count. With a smaller value, garbage collections would. */
+  /** Timer delays below this are ignored. With a smaller value, garbage collections would count as a CPU shortage. */
   lateMs: 100,
   /** The agent is short of CPU when its delays add up to this. With less, a busy moment would slow down a takeover. */
   debtMs: 600,
   /** One delay counts for at most this much. It is below `debtMs`, so that a single stall is never a shortage. */
   maxCountedMs: 500,
-  /** The sum falls by this fraction of the time in which the agent is punctual. */
+  /** The sum of the delays falls by this fraction of the time in which the agent is not late. */
   leak: 0.1,
-  /** The agent counts as short of CPU for this long after a delay. It must reach the next heartbeat of idle mode. */
+  /** The agent counts as short of CPU for this long after a delay, which must cover the heartbeat interval of idle mode. */
   lastsMs: 2500,
-  /** The agent asks for the first of these factors with which the silence timeout covers `margin` times its delay. */
+  /** The agent requests the smallest factor that stretches the silence timeout to cover `margin` times its own delay. */
   factors: [2, 4, 8, 16],
   margin: 8,
   /**
-   * A factor applies for this many windows times the factor, which outlasts the stretched silence timeout, and for at
-   * least `minHoldWindows`. With more, takeover would stay slow for longer after the CPU is back.
+   * A requested factor applies for `holdWindows` times that factor, which outlasts the stretched silence timeout, and
+   * for at least `minHoldWindows`. With larger values, takeover would stay slow for longer after the CPU is back.
    */
   holdWindows: 3,
   minHoldWindows: 10,
-  /** Pulls, dials, gathers and the wait for a majority slow down by at most this factor, because users wait for them. */
+  /** Timeouts that users wait for (state requests, dials, results, a majority) are stretched by at most this factor. */
   maxCappedFactor: 4,
 } as const;
 
@@ -186,9 +184,9 @@ export const UNREACHABLE_EXTRA_WINDOWS = 2;
  */
 export const MUTE_WINDOWS = 20;
 /**
- * Views that shrink within this many windows count as one failure, during which the earlier observers still count. With
- * a smaller value, new observers must first wait out the silence of the last lost members. With a larger one, a few
- * remaining old observers decide for longer.
+ * Removals within this many windows count as one failure, during which a member's previous observers still count. With
+ * a smaller value, new observers would first have to wait out the silence timeout. With a larger one, a few remaining
+ * old observers would decide for longer.
  */
 export const ONE_LOSS_WINDOWS = 4;
 /**
@@ -221,8 +219,8 @@ export const FLUSH_SOON_MS = 5;
  */
 export const FLUSH_LATE_FACTOR = 4;
 /**
- * Up to this many members do without that backoff while shares move gracefully during a run, so that the view is
- * acknowledged in time. A larger swarm on a busy host could not afford the frames.
+ * Swarms up to this size skip the `FLUSH_LATE_FACTOR` backoff during a join, leave or weight change in a run, so that
+ * the view is acknowledged in time. A larger swarm on a busy host could not afford the extra frames.
  */
 export const MAX_HURRIED_MEMBERS = 16;
 
@@ -279,15 +277,15 @@ export const FRAME_LISTS = {
 /** An agent without a run that sees no majority for this long founds a new lineage. */
 export const DISSOLVE_MS = 10_000;
 /**
- * An agent whose runs are still being prepared waits this long instead. Those runs then start only if a majority is
- * left elsewhere, so a shorter time would let a brief outage cost a run, and a longer one blocks new plans.
+ * Replaces `DISSOLVE_MS` while the agent's runs are still being prepared. After it, those runs start only if a majority
+ * survives elsewhere. So a shorter time would let a brief outage lose a run, and a longer one blocks new plans.
  */
 export const DISSOLVE_PREPARING_MS = 30_000;
-/** This is the minimum interval between two requests for the same peer's full state. */
+/** The minimum interval between two requests for the same peer's full state. */
 export const PULL_EVERY_MS = 1000;
-/** This many peers are asked for the same view at once. With one, a peer that has just died would delay it. */
+/** This many peers are asked for the same view at once. If only one were asked, its death would delay the view. */
 export const MAX_OPEN_PULLS = 2;
-/** This is the minimum interval between two requests for the state of another busy swarm. */
+/** The minimum interval between two requests for the state of another swarm that has an active run. */
 export const PULL_APART_EVERY_MS = 10_000;
 /**
  * An agent remembers this many other busy swarms. Beyond that it forgets them all, then pulls from and logs each one
@@ -295,8 +293,8 @@ export const PULL_APART_EVERY_MS = 10_000;
  */
 export const APART_KEPT = 16;
 /**
- * An agent remembers this many lineages that it has left. If it forgets one that still lists it as a member, a run
- * there may wait for it forever.
+ * An agent remembers this many swarms that it has left. If it forgets a swarm that still lists it as a member, a run
+ * there may wait for the agent forever.
  */
 export const FORMER_LINEAGES_KEPT = 4;
 /** A leaving agent checks at this interval whether it may exit. */
@@ -305,11 +303,11 @@ export const LEAVE_POLL_MS = 100;
  * A leaving agent gives up its share after this long, even if the other members have not agreed on a view without it.
  */
 export const LEAVE_TIMEOUT_MS = 8000;
-/** This applies instead while members are short of CPU, because an earlier view may take 4 s to take effect. */
+/** Replaces `LEAVE_TIMEOUT_MS` while members are short of CPU, because an earlier view may take 4 s to take effect. */
 export const SLOW_LEAVE_TIMEOUT_MS = 11_000;
 /**
- * An agent that leaves while it joins stays this long, which is enough for a first link or for a vote that has begun. With
- * less, a run that only it knows, or the share that the vote gives it, could go with it.
+ * An agent that is told to leave while it is still joining stays this long, enough to open a first link or finish a
+ * vote. With less, a run that only this agent knows could be lost, or the load that the vote gives it.
  */
 export const LEAVE_JOINING_MS = 2000;
 /**
@@ -366,13 +364,13 @@ export const SPARE_LINK_MS = 10_000;
 /** A neighbour's link that has been silent for this long is closed, so that the neighbour can be dialled again. */
 export const ZOMBIE_LINK_MS = 6000;
 
-/** These values set how long an agent that is lost repeatedly waits before it rejoins. */
+/** Sets how long an agent waits before it rejoins if it keeps being removed from the swarm as lost. */
 export const DAMPING = {
-  /** Each loss of the agent counts for this long. */
+  /** Each removal of the agent is remembered for this long. */
   memoryMs: 60_000,
-  /** This many losses cause no delay. */
+  /** This many removals cause no delay. */
   free: 2,
-  /** The first loss beyond the free ones delays the rejoin by this much, and each further loss doubles the delay. */
+  /** The first removal beyond `free` delays the rejoin by this much, and each further removal doubles the delay. */
   firstMs: 5000,
   /** The rejoin delay is capped at this value, because all agents must share one view 15 s after a network heals. */
   maxMs: 8000,
@@ -380,7 +378,7 @@ export const DAMPING = {
 
 /** These values set how long an agent that is killed repeatedly during a run waits before it joins. */
 export const RESTART_DAMPING = {
-  /** Each restart counts for this long. With less than a few times `maxMs`, the waits would let the count start again. */
+  /** Each restart is remembered for this long. It must be several times `maxMs`, or the waits would reset the count. */
   memoryMs: 300_000,
   /** This many restarts cause no delay. */
   free: 2,
@@ -388,7 +386,10 @@ export const RESTART_DAMPING = {
   firstMs: 10_000,
   maxMs: 60_000,
 } as const;
-/** A restarted agent keeps this many predecessors that no view is known to list. With fewer, a crash loop could lose a vote. */
+/**
+ * A restarted agent remembers this many of its earlier ids even if no known view lists them. With fewer, a crash loop
+ * could lose a vote.
+ */
 export const RECENT_PREDECESSORS = 3;
 
 /**
@@ -410,18 +411,15 @@ export const DRAIN_MS = 5000;
  * it exits.
  */
 export const DRAIN_GRACE_MS = 4000;
-/** It stays at most this long if only its engine's last report is missing. With the timeouts above, that fits the 30 s. */
+/** A leaving agent waits up to this long for its engine's last report. The whole leave must fit Kubernetes's 30 s. */
 export const LATE_DRAIN_MS = 15_000;
 /**
- * A run that is due to close waits this much longer for the last report of an agent that is alive. With less, a slow agent
- * counts as lost. The command line waits for 60 s.
+ * A run that has ended waits this much longer for the last report of an agent that is still alive. With less, a slow
+ * agent would count as lost. The command line waits for 60 s.
  */
 export const LATE_REPORT_MS = 30_000;
 
-/**
- * A gather returns what it has after this long. That allows two full retries for missing members and a response within
- * 2 s.
- */
+/** Collecting results (a gather) returns what it has after this long. That allows two retries and a response in 2 s. */
 export const GATHER_TIMEOUT_MS = 1700;
 /**
  * All members have this long to respond to the first query of a gather. The remaining time is used to fetch missing
@@ -482,24 +480,21 @@ export const MAX_PENDING_QUERIES = 1000;
  * and `DEGRADED_ALONE_MS`, and stay below the 3 s after which the command line gives up on an agent.
  */
 export const CONFIRM_TIMEOUT_MS = 2200;
-/**
- * That query is repeated at this interval if it ended without a quorum, as it does while the members are still learning
- * a new view.
- */
+/** The quorum check before a new run is repeated at this interval if it fails, as it does while a new view spreads. */
 export const CONFIRM_AGAIN_MS = 250;
 /**
- * A new plan of flows waits at most this long for the members to start their load threads. With less, a busy machine loses
- * the run's first seconds. With more, the command line would give up on the agent first.
+ * Publishing a plan waits at most this long for the members to start their load threads. With less, a busy machine
+ * would lose the run's first seconds. With more, the command line would give up on the agent first.
  */
 export const MAX_WARM_UP_WAIT_MS = 20_000;
-/** The members are asked at this interval meanwhile, or at an eighth of the wait so far. Each time costs a gather. */
+/** While members start their threads, they are polled at this interval, or at an eighth of the wait so far if longer. */
 export const WARM_UP_POLL_MS = 100;
 /**
- * A newcomer that is not ready for the swarm's runs puts off its request to join for at most this long. With less, a slow
- * one would get a share that it cannot send. With more, one that never gets ready would stay unseen for longer.
+ * A newcomer that is not ready for the swarm's runs delays joining for at most this long. With less, a slow agent would
+ * get load that it cannot send. With more, an agent that never gets ready would stay unnoticed for longer.
  */
 export const MAX_JOIN_WAIT_MS = 30_000;
-/** This applies instead while at most one member stays. It must be well below the pods' `minReadySeconds`. */
+/** Replaces `MAX_JOIN_WAIT_MS` if at most one member is staying. It must be well below the pods' `minReadySeconds`. */
 export const MAX_URGENT_JOIN_WAIT_MS = 5000;
 /** Intervals of a time series that are older than this are gathered again only if they change. */
 export const SETTLED_MS = 5000;
@@ -536,13 +531,13 @@ export const MAX_REPLICATED_BYTES_PER_SECOND = 90_000;
  */
 export const MAX_HANDOVER_BYTES = 15_000_000;
 
-/** Series travel in slices of about this size. A larger slice blocks the main thread for longer at both ends. */
+/** Result series are sent in slices of about this size. Larger slices block the main thread for longer at both ends. */
 export const SLICE_BYTES = 256 * 1024;
 /** A link gets at most one slice in this time. A shorter time lets slices queue up in front of heartbeats. */
 export const SLICE_EVERY_MS = 25;
 /**
- * After a burst of `TRANSFER_BURST_BYTES`, a link gets slices at this rate. Both values must stay below what a peer reads
- * without pausing (node/mesh/peer-limits.ts).
+ * After a burst of `TRANSFER_BURST_BYTES`, results are sent on a link at `TRANSFER_BYTES_PER_SECOND`. Both values must
+ * stay below what a peer reads without pausing (node/mesh/peer-limits.ts).
  */
 export const TRANSFER_BYTES_PER_SECOND = 1_200_000;
 export const TRANSFER_BURST_BYTES = 8_000_000;
@@ -559,13 +554,13 @@ export const TABLES_PER_SERIES_MS = 10;
 /** A series takes at least 32 bytes of a transfer, so no complete report has more than this many. */
 export const MAX_HELD_SERIES = MAX_TRANSFER_BYTES / 32;
 /**
- * The timeouts of a gather grow by this many times the transfer of its results, for several hops on links that other
- * gathers share. A larger value only delays the gathers in which a member is silent.
+ * The timeouts for collecting results grow by this multiple of the time needed to transfer them, to allow for several
+ * hops on shared links. A larger value causes a delay only when a member is silent.
  */
 export const TIMEOUT_TRANSFERS = 4;
-/** A timeout grows by at most this much. A gather has two such timeouts, and the command line waits for a minute. */
+/** The most that large results add to a timeout. A gather has two such timeouts, and the command line waits a minute. */
 export const MAX_TRANSFER_TIMEOUT_MS = 25_000;
-/** Until results have been seen, a request step is assumed to add this many bytes to them. */
+/** Until a run's first results arrive, their size is estimated at this many bytes per request step. */
 export const ASSUMED_STEP_BYTES = 500;
 
 /**
@@ -618,10 +613,7 @@ export const MAX_WALL_CLOCK_ERROR_MS = 86_400_000;
  */
 export const MEMBERS_KEPT = 10_000;
 
-/**
- * One frame carries this many characters of plan text, each of at most 3 bytes. With one more plan (1 MiB) it still
- * fits the frame size limit.
- */
+/** A frame carries this many characters of plans, at up to 3 bytes each. One more plan of 1 MiB still fits the frame. */
 export const BATCH_CHARACTERS = 1024 * 1024;
 
 /** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
@@ -630,45 +622,45 @@ export const NOT_AFTER_GRACE_MS = 3_600_000;
 /** The error of a phase, the reason of an abort and the reason why an agent is not ready are cut to this length. */
 export const MAX_REASON_LENGTH = 2000;
 /**
- * The swarm waits this much longer for a phase than its timeout, and this long for a teardown to begin. The value must
- * cover the takeover from a silent member. A larger one keeps clients waiting when no majority is left.
+ * The swarm waits this long for a teardown to begin, and this long beyond the timeout of a setup or teardown. It must
+ * cover the takeover from a silent member. A larger value keeps clients waiting when no majority is left.
  */
 export const PHASE_SLACK_MS = 15_000;
-/** A phase is given up when this many members were lost while they ran it, because the phase may be the cause. */
+/** A setup or teardown fails after this many members have died while running it, because it may be what kills them. */
 export const MAX_PHASE_ATTEMPTS = 5;
 /** A run is aborted if most members still lack its files after this long. */
 export const PREPARE_TIMEOUT_MS = 600_000;
 /**
- * Once a quorum is ready, a run waits this long for the other members. Those that are later get their share during the
- * run, but none of its fixed iterations.
+ * Once a quorum is ready, a run waits this long for the other members. A member that gets ready later still gets a
+ * share of the load, but no fixed iterations.
  */
 export const STRAGGLER_MS = 5000;
 /**
- * A run's director gathers at an interval of a quarter of the time for which it has been waiting, within these bounds.
- * A shorter interval starts phases sooner and costs more gathers.
+ * The member that directs a run's setup polls the others at a quarter of the time it has waited so far, within these
+ * bounds. A shorter interval starts the next phase sooner and costs more queries.
  */
 export const MIN_DIRECTOR_POLL_MS = 100;
 export const MAX_DIRECTOR_POLL_MS = 3000;
 /**
- * The load of a prepared run starts at least this long after the decision, which a gather precedes in the same turn.
- * With less, a lone agent on a busy machine misses its first arrival.
+ * A prepared run starts at least this long after its start time is chosen, because collecting results has already used
+ * part of that turn. With less, a lone agent on a busy machine misses its first arrival.
  */
 export const MIN_PREPARED_LEAD_MS = 50;
-/** The others take over the share of a member that is not ready this long after the decision, when all know of it. */
+/** When a member is found not ready, the others take over its load this much later, so that all know of it by then. */
 export const ABSENCE_LEAD_MS = 1000;
 /**
- * A member that has become ready gets its share this long after the decision. The value exceeds the lease, so a member
- * that was cut off from the decision has stopped carrying that share by then.
+ * A member that has become ready gets its load back this long after the decision. That exceeds the lease, so a member
+ * that missed the decision has stopped sending that load by then.
  */
 export const RETURN_LEAD_MS = (LEASE_WINDOWS + 1) * WINDOW_MS;
-/** A run's record lists this many absences, at about 70 bytes each. The share of any further member is lost. */
+/** A run's record lists at most this many unready members, at about 70 bytes each. Any further member's load is lost. */
 export const MAX_ABSENCES = 4096;
 
 /** These values bound the console lines of one run. */
 export const LOGS = {
   /** A line is cut to this many characters. */
   maxLength: 8192,
-  /** A line counts once for each time this many characters. */
+  /** For the limits below, a long line counts as one line per this many characters. */
   unitLength: 200,
   /**
    * An agent that is alone takes this many lines per second. Every line crosses every link, so the rate of a whole
@@ -676,7 +668,7 @@ export const LOGS = {
    */
   perSecond: 2000,
   minPerSecond: 20,
-  /** An agent may save up its rate for this many seconds, and always for `minBurst` lines. */
+  /** Unused rate is saved up for a burst of `burstSeconds`, and of at least `minBurst` lines. */
   burstSeconds: 3,
   minBurst: 5,
   /** An agent keeps the newest lines, up to this many. They take at most 2 MB. */
@@ -703,10 +695,7 @@ export const CAPACITY = {
    * overloaded.
    */
   accumulateMs: 5000,
-  /**
-   * A report is bad if more than this fraction of its arrivals was late. The `bottleneck` verdict starts at a twentieth
-   * of it.
-   */
+  /** A report is bad if more than this fraction of its arrivals was late. The `bottleneck` verdict starts at 0.1 %. */
   badRate: 0.02,
   /**
    * The weight is lowered after this many consecutive bad reports (one per second), so that a single hiccup changes
@@ -725,13 +714,11 @@ export const CAPACITY = {
   goodMs: 10_000,
   /** A weight that overloaded the agent is not tried again for this long. */
   retryMs: 60_000,
-  /**
-   * A decrease that leaves more than this fraction of the share was futile, which means that all members are saturated.
-   */
+  /** If lowering the weight leaves the agent more than this fraction of its share, all members must be saturated. */
   futile: 0.97,
 } as const;
 
-/** These values control how an agent that joins under heavy load ramps in to its share. */
+/** These values control how an agent that joins under heavy load ramps up to its full share. */
 export const RAMP_IN = {
   /**
    * Below this many iterations per second and thread, an agent takes its whole share at once. Cold code is fast enough
@@ -753,33 +740,34 @@ export const RAMP_IN = {
 /** These bounds apply to the ranges that members hand to each other (core/handover). */
 export const HANDOVER = {
   /**
-   * An agent reserves the rounds that it would begin in `aheadMs`, and renews that every second. A crash loses what was
-   * reserved. With less, VUs would wait whenever the backup is slow to answer. Unused numbers cost only a gap.
+   * An agent reserves the iterations that it will start in the next `aheadMs`, and renews that every second. A crash
+   * loses them. With less, VUs would wait whenever the backup is slow. Lost `numbers` only leave a gap, so more are
+   * reserved.
    */
   iterations: { aheadMs: 2500, minRounds: 2 },
   numbers: { aheadMs: 10_000, minRounds: 16 },
-  /** The reservation grows by this factor when a thread has used it up, and otherwise shrinks by at most `decay` a second. */
+  /** The reservation is multiplied by `growth` when a thread has used it up, and otherwise by at least `decay` a second. */
   growth: 4,
   decay: 0.7,
   maxRounds: 2 ** 30,
-  /** Numbers and rows move this long before their VU. It must be less than the 2 s for which a new view is known ahead. */
+  /** Iteration numbers and table rows move this long before their VU. Keep it below the 2 s notice of a new view. */
   earlyMs: 1000,
   /**
-   * Members expect a leaver's late arrivals for this long after its share has ended. It is less than the 2 s for which the
-   * leave is known ahead, so that they learn of it before their engines finish. With more, such a run would end later.
+   * After a leaving agent has stopped, the others wait this long for its late arrivals. It is below the 2 s notice of a
+   * leave, so that they learn of the leave before their engines finish. A larger value would make the run end later.
    */
   lateMs: 1500,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
-  /** A message has at most this many ranges, or about 200 kB. A backup gets one message, so further VUs have none. */
+  /** A message holds at most this many ranges (about 200 kB). A backup gets one message, so further VUs have no backup. */
   maxRanges: 20_000,
-  /** A message is repeated at this interval until it is acknowledged. It is less than a window, so that each turn does. */
+  /** An unacknowledged message is resent at this interval. It is shorter than a window, so that every window retries. */
   retryMs: 400,
-  /** A backup takes over only this long after a list was made. It must exceed the time that the removal of a silent agent takes. */
+  /** A backup's list of ranges is valid for this long. That must exceed the time it takes to remove a silent agent. */
   validMs: 15_000,
   /**
-   * An agent that has a lease this long after its list has expired knows that no view removed it in time, because the
-   * lockers of such a view would have stopped their heartbeats. It may then choose another backup.
+   * An agent that still has a lease this long after its list expired may choose another backup. No view can have
+   * removed it in time for a takeover, because the members that locked such a view would have stopped their heartbeats.
    */
   voidAfterMs: (LOCKED_WINDOWS + LEASE_WINDOWS + 2) * WINDOW_MS,
 } as const;

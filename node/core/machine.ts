@@ -38,15 +38,12 @@ import type { AgreedView } from "./view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/**
- * This is one agent's state machine. It mutates its own state, and acts on the outside only through the effects that it
- * returns.
- */
+/** One agent's state machine. It mutates its own state, and acts on the outside only by returning effects. */
 export class SwarmMachine {
   readonly self: MemberId;
   readonly members: Members;
   readonly runs: Runs;
-  /** This counts frames in which a non-member sent data that only members may send. Newcomers do that briefly. */
+  /** Counts the frames in which a non-member sent data that only members may send. Newcomers do that briefly. */
   untrustedFrames = 0;
   readonly #out = new Outbox();
   readonly #time = new TimeSync();
@@ -176,7 +173,7 @@ export class SwarmMachine {
     });
   }
 
-  /** Returns the protocol level of a member of the agreed view. Unlike its record, the view is never missing. */
+  /** Returns a member's protocol level. It is read from the view, because the member's record may not have arrived. */
   levelOf(member: MemberId): number {
     return levelOf(this.#membership.agreement.view.memberOf(member) ?? { incarnation: 0 });
   }
@@ -294,7 +291,7 @@ export class SwarmMachine {
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
-    // If most members are short of CPU, none could take more of the load, and each change of a weight costs a view.
+    // Keep the weight if most members are short of CPU. None could take more load, and each change costs a new view.
     const { agreement } = this.#membership;
     if (agreement.slowdown.isActive && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
@@ -316,8 +313,8 @@ export class SwarmMachine {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
       if (this.#membership.hear(frame, from, this.#nowMs) === "untrusted") this.untrustedFrames++;
     }
-    // An agent that was paused may read the last frames of a leaver only after it has noticed that the link is closed.
-    // They may hold the only copy of the view without that leaver.
+    // Accept frames from a closed link too. After a pause, a leaver's last frames may be read after its link has
+    // closed, and they may hold the only copy of the view that removes it.
     if (peer === undefined && frame.peerStatus?.lineage === this.#membership.agreement.lineage.id)
       this.#membership.hear(frame, from, this.#nowMs);
     this.#assignments.take(frame, from, this.#nowMs);
@@ -331,8 +328,8 @@ export class SwarmMachine {
   }
 
   /**
-   * Tells whether a frame is of this agent's lineage. If the frame carries the full state of a lineage to which this
-   * agent's yields, the agent first switches to that lineage and its swarm time.
+   * Returns whether a frame comes from this agent's swarm. If the frame carries the full state of a swarm that takes
+   * precedence, the agent first switches to that swarm and its time.
    */
   #originOf(peer: Peer, frame: Frame, localMs: number): Origin {
     if (this.#gossip.received(peer, frame, localMs) === "ownLineage") return "ownLineage";
@@ -371,9 +368,9 @@ export class SwarmMachine {
   // --- Timers ---
 
   /**
-   * Returns this agent's activity. A run that is being prepared has no planned end that would release its agents, so it
-   * counts only until they have seen no majority for `forMs`. They stop advertising it some time before they found a new
-   * lineage, or the first to do so would be called back by the others.
+   * Returns this agent's activity, as in `PeerStatus.rank`. A run that is being prepared has no planned end, so it
+   * counts only until no majority has been seen for `forMs`. The default is shorter than the wait before founding a new
+   * swarm, or the first agent to found one would be pulled back by the others, which still look busy.
    */
   #activity(forMs = DISSOLVE_PREPARING_MS - DISSOLVE_MS): ReturnType<Runs["activity"]> {
     const hasWaited = this.#nowMs >= this.#membership.majorityMs + forMs;
@@ -401,7 +398,7 @@ export class SwarmMachine {
     this.#assignments.renewLease(this.#time, this.#nowMs);
     if (this.#nowMs >= this.#dueMs) this.#doWhatIsDue(localMs);
     this.#gossip.turn(localMs, localMs - dueMs);
-    // The agent may have founded a lineage in this turn, which has no run.
+    // Check the activity again, because the agent may have founded a new swarm, which has no run, in this turn.
     this.#restarts.store(idle || this.#activity(DISSOLVE_PREPARING_MS) !== 2, this.#nowMs);
     this.#scheduleWake(localMs);
   }
@@ -485,8 +482,8 @@ export class SwarmMachine {
       const run = this.runs.get(gathering.run);
       const summary = run && this.#results.summary(gathering, run, this.#nowMs);
       if (summary === null) continue;
-      // The run was forgotten during the gather, or it belongs to another lineage of which no agent has reported here
-      // yet.
+      // The run was forgotten while results were collected, or it belongs to another swarm and no report has reached
+      // us.
       const isUnknown =
         run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
       const folded = gathering.pendingQuery.params.isFolded && ({ isFolded: true } as const);

@@ -5,7 +5,7 @@ import type { Reply, Effect, SwarmEvent } from "./events.ts";
 import type { Frame } from "./frame.ts";
 import type { MemberId } from "./records.ts";
 
-/** Says what an input leads to. "routine" ends with membership and gossip, and "needsWork" makes runs and results due. */
+/** The result of handling an input. "needsWork" also triggers a check of runs and results, which "routine" skips. */
 export type Heard = "routine" | "needsWork";
 
 const NOTHING = Object.freeze([]) as unknown as Effect[];
@@ -28,7 +28,7 @@ export class Outbox {
     this.#effects.push(effect);
   }
 
-  /** Adds an effect that must be complete before any other of this event begins. */
+  /** Adds an effect that must complete before all other effects of this event. */
   pushFirst(effect: Effect): void {
     this.#effects.unshift(effect);
   }

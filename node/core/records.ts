@@ -20,12 +20,12 @@ export interface MemberRecord {
   readonly zone: string;
   /** Other agents dial the member at these addresses. */
   readonly addresses: readonly string[];
-  /** This is the base URL of the member's HTTP API. */
+  /** The base URL of the member's HTTP API. */
   readonly api: string;
   readonly weight: number;
   /**
-   * This is the newest view that the agent had adopted when it wrote the record. If it is not in that view, the record
-   * proves that it has released its share.
+   * The newest view that the agent had adopted when it wrote this record. If that view does not list the agent, this
+   * proves that the agent has given up its share.
    */
   readonly view: number;
   /**
@@ -38,13 +38,13 @@ export interface MemberRecord {
    * view.
    */
   readonly untilMs: number;
-  /** These agents ran in the member's place before it and are dead. The list is absent unless it restarted during a run. */
+  /** The dead agents that this member replaced by restarting. Absent unless it restarted during a run. */
   readonly predecessors?: readonly Predecessor[];
 }
 
 export interface Predecessor {
   readonly id: MemberId;
-  /** This was made with the predecessor's key and names the member. The core only carries it, and node/wire checks it. */
+  /** The new member's id, signed with the predecessor's key. The core only carries it, and node/wire checks it. */
   readonly signature: string;
 }
 
@@ -62,10 +62,7 @@ export interface RunSpec {
   readonly publishedAtMs: number;
   /** No agent generates load for the run after this time, even if it has missed updates. */
   readonly notAfterMs: number;
-  /**
-   * This is an operator's permit for the run. The core only carries it, and agents that require permits check it in
-   * node/wire.
-   */
+  /** An operator's signed permit for the run. The core only carries it, and node/wire checks it where it is required. */
   readonly permit?: string;
   /** Only agents of at least this protocol level take part in the run. */
   readonly level?: number;
@@ -81,35 +78,33 @@ export interface RunControl {
   /** The start time is null while the run waits for `start.minAgents`, for its files or for its setup. */
   readonly startAtMs: number | null;
   /**
-   * The members of this lineage generate the run's load. The value is set with the start time, or earlier if the run
-   * must be prepared, so that a minority that is cut off meanwhile cannot start the run too.
+   * The swarm whose members generate the run's load. It is set with the start time, or earlier if the run needs
+   * preparation, so that a minority that is cut off during the preparation cannot start the run too.
    */
   readonly lineage: LineageId | null;
   readonly stopAtMs: number | null;
   readonly stopReason: StopReason | null;
-  /**
-   * This holds the time of the latest rate change and all factors so far. It is absent if the rate was never changed.
-   */
+  /** The time of the latest rate change, and all rate factors so far. Absent if the rate was never changed. */
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
-  /** This belongs to the stop. It is present if the run was aborted by something other than a threshold. */
+  /** Why the run was aborted, if not by a threshold. It is merged together with `stopAtMs`. */
   readonly abort?: Abort;
-  /** Once the run has a start time, this is the setup whose result its load uses. */
+  /** The current attempt at the setup. Once the run has a start time, it is the attempt whose result the load uses. */
   readonly setup?: PhaseRecord;
   readonly teardown?: PhaseRecord;
-  /** The absences are sorted by member, and the list is absent if it is empty. */
+  /** Periods in which unready members are left out of the run, sorted by member. Omitted if there are none. */
   readonly absences?: readonly Absence[];
-  /** The decisions are sorted by time, and the list is absent if it is empty. */
+  /** Changes that the members must acknowledge, sorted by time. Omitted if there are none. */
   readonly decisions?: readonly Decision[];
 }
 
-/** A change of the rate or of the absences, which the members acknowledge. */
+/** A change of a run's rate, or of which members take part, that the members must acknowledge. */
 export interface Decision {
   readonly decidedAtMs: number;
   /** The change applies from this time on. */
   readonly fromMs: number;
   /** `previousMs` is the `decidedAtMs` of the latest change of the rate that the author knew, or 0. */
   readonly rate?: { readonly factor: number; readonly previousMs: number };
-  /** This is absent while the decision is open, because a member that lacks it may still have a share. */
+  /** Where members may have sent load without knowing of the change. Absent while such a member may still be sending. */
   readonly misses?: readonly Miss[];
 }
 
@@ -126,7 +121,7 @@ export const ABORT_CAUSES = ["script", "setup", "unready"] as const;
 export interface Abort {
   readonly cause: (typeof ABORT_CAUSES)[number];
   readonly reason: string;
-  /** The script did not ask for the abort: the init code of a VU threw, or its process kept ending. */
+  /** Set if the script did not ask for the abort: a VU's init code threw, or the script's process kept crashing. */
   readonly exception?: true;
 }
 

@@ -3,31 +3,31 @@
 import type { Commit, ViewChange } from "./frame.ts";
 import type { LineageId, MemberId, RunId } from "./records.ts";
 
-/** These are the two values that a Paxos acceptor must not forget. */
+/** The two values that a Paxos acceptor must not forget. */
 export interface Promises {
   /** The member casts no further vote in a ballot with this number or a lower one. */
   readonly floor: number;
   readonly lock: { readonly ballot: number; readonly change: ViewChange } | null;
 }
 
-/** This says how far an agent knew a run. It has nothing of the plan, which may hold credentials. */
+/** What an agent knew about a run. The plan is not stored, because it may hold credentials. */
 export interface KnownRun {
   readonly id: RunId;
   readonly startAtMs: number | null;
-  /** These are the ids of the changes of the rate that the members had to acknowledge. */
+  /** The ids of the rate changes that the members had to acknowledge. */
   readonly rateChanges: readonly number[];
 }
 
 export interface StableState {
   readonly lineage: LineageId;
-  /** The state covers all promises of these agents, which ran one after another. The last one wrote it. */
+  /** The ids that this agent has had across restarts, oldest first. The state covers the promises of all of them. */
   readonly agents: readonly MemberId[];
-  /** This is the number of the newest adopted view. The promises concern the ballots on its successor. */
+  /** The number of the newest adopted view. `promises` are about the ballots for the view after it. */
   readonly view: number;
   readonly promises: Promises;
-  /** These lead to that view. The agents that survive may not have received them. */
+  /** The commits that lead to `view`. They are stored because the surviving agents may not have received them. */
   readonly commits: readonly Commit[];
   readonly runs: readonly KnownRun[];
-  /** These are the times of recent restarts. */
+  /** The times of recent restarts. */
   readonly restartsMs: readonly number[];
 }

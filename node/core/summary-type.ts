@@ -3,7 +3,7 @@
 
 export type GeneratorVerdict = "ok" | "strained" | "bottleneck";
 
-/** The trends in the `metrics` of a script also have each `p(N)` that its option `summaryTrendStats` names. */
+/** Statistics of a trend. For a script, trends in `metrics` also have each `p(N)` listed in `summaryTrendStats`. */
 export interface Trend {
   count: number;
   avg: number;
@@ -25,24 +25,23 @@ export type Metric =
   | { type: "gauge"; value: number; min: number; max: number; noData?: true }
   | { type: "rate"; rate: number; passes: number; fails: number };
 
-/** This counts the failures of one step that have the same cause. */
+/** The failures of one step that have the same cause. */
 export interface Failure {
-  /** This is the name of the step. */
+  /** The name of the step. */
   name: string;
   /** The status is 0 if there was no response. */
   status: number;
   /**
-   * The kind is an error kind, "status", "check" or "missing_capture". It is "unknown" for failed requests whose cause
-   * was not reported, because agents of 0.1.0 sent them or forwarded their counts. The kinds "exception",
-   * "iteration_failed" and "data_exhausted" count iterations instead of requests, and "test_fail" counts the calls of
-   * `exec.test.fail()`.
+   * An error kind, "status", "check" or "missing_capture". It is "unknown" if the cause was not reported, because an
+   * agent of 0.1.0 sent or forwarded the count. "exception", "iteration_failed" and "data_exhausted" count iterations
+   * instead of requests, and "test_fail" counts the calls of `exec.test.fail()`.
    */
   kind: string;
   reason: string;
   count: number;
-  /** This is the start of one response body, or one actual value of a failed check. */
+  /** The start of one response body, or one actual value of a failed check. */
   sample?: string;
-  /** With `trace`, this is the id of one sampled request that failed in this way. */
+  /** If the plan has `trace`, the trace id of one sampled request that failed in this way. */
   traceId?: string;
 }
 
@@ -56,17 +55,14 @@ export interface SlowRequest {
 }
 
 export interface IterationCounts {
-  /** This counts the arrivals that were due in the whole swarm, and equals started + dropped + lost. */
+  /** The iterations that were due in the whole swarm. Equals started + dropped + lost. */
   scheduled: number;
   started: number;
-  /** This part of `started` had missed its time and was made up later. It is absent if 0. */
+  /** How many of the `started` iterations missed their scheduled time and were started later. Absent if 0. */
   madeUp?: number;
   completed: number;
   dropped: Record<string, number>;
-  /**
-   * Lost arrivals were due but neither started nor dropped by any agent that reported. They belonged to a crashed
-   * agent.
-   */
+  /** Iterations that were due but that no agent reported as started or dropped, because their agent crashed. */
   lost: number;
 }
 
@@ -78,9 +74,9 @@ export interface ThresholdResult {
    * The value is null if the metric has no samples. The threshold then passes, unless no request ever got a response.
    */
   value: number | null;
-  /** This is present if the selector matched nothing. The value is then null, except that a counter's is 0. */
+  /** Set if the threshold's selector matched nothing. `value` is then null, or 0 for a counter. */
   noData?: true;
-  /** A threshold with this level may be crossed, which makes `ok` false, but it does not count in the verdict. */
+  /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level?: "warn";
 }
 
@@ -97,9 +93,9 @@ export interface PhaseSummary {
 }
 
 export interface SeriesPoint {
-  /** This is the time since the start of the run, in seconds. */
+  /** The time since the start of the run, in seconds. */
   t: number;
-  /** This is the planned number of iterations per second. */
+  /** The planned number of iterations per second. */
   target: number;
   /** `started` is iterations started per second, and `failed` is failed requests per second. */
   started: number;
@@ -121,9 +117,9 @@ export interface SeriesPoint {
   joined?: number;
   left?: number;
   lost?: number;
-  /** This is the worst verdict that any agent gave its own load generator in the interval. */
+  /** The worst verdict that any agent gave its own load generator in the interval. */
   generator?: GeneratorVerdict;
-  /** This is the mean number of VUs that were planned in the interval and that no agent ran. It is absent if 0. */
+  /** The mean number of VUs that were planned in the interval but that no agent ran. Absent if 0. */
   lostVUs?: number;
   /** The highest observed CPU use of the target in percent of one core, and its memory in bytes. See `observe`. */
   targetCpu?: number;
@@ -134,11 +130,11 @@ export interface SeriesPoint {
 export interface Outcome {
   result: "passed" | "failed" | "incomplete";
   exitCode: number;
-  /** These say why the run did not pass, the gravest first. */
+  /** Why the run did not pass, with the most serious reason first. */
   reasons: string[];
 }
 
-/** `before` is the mean of the baselines. `change` and `noise` are fractions of it, or null if it has none. */
+/** `before` is the mean of the baselines. `change` and `noise` are fractions of `before`, or null if unknown. */
 export interface Regression {
   metric: string;
   statistic: string;
@@ -149,7 +145,7 @@ export interface Regression {
 }
 
 export interface Baseline {
-  /** The result is "none" without `--max-worse`, and for a first run. */
+  /** "none" if `--max-worse` was not given, or if there is no earlier run to compare with. */
   result: "passed" | "failed" | "incomplete" | "none";
   runs: string[];
   worse: Regression[];
@@ -181,16 +177,16 @@ export interface LocustResults {
 
 /** The results of the agents of one zone. */
 export interface ZoneSummary {
-  /** This counts every agent that ever took part. */
+  /** The number of agents that took part at any time. */
   agents: number;
-  /** This is the most agents that the zone had at once. It is present if that is fewer than `agents`. */
+  /** The most agents that the zone had at once. Present only if that is fewer than `agents`. */
   peakAgents?: number;
-  /** This is the zone's planned fraction of the load, from 0 to 1. It is present if the plan has weights. */
+  /** The zone's planned fraction of the load, from 0 to 1. Present only if the plan gives zones a weight. */
   share?: number;
   requests: { total: number; failed: number };
-  /** This has `http_req_duration` and the other built-in trends of requests, if they have samples. */
+  /** `http_req_duration` and the other built-in request trends that have samples. */
   metrics: Record<string, Metric>;
-  /** This is present if the zone has a weight and lost all its agents. */
+  /** Set if the plan gives the zone a weight and the zone lost all its agents. */
   withoutAgents?: true;
 }
 
@@ -199,13 +195,13 @@ export interface Summary {
   run: string;
   plan: string;
   state: "scheduled" | "running" | "finished" | "stopped" | "aborted";
-  /** This is present while the run waits for its files, runs its setup, or has only its teardown left. */
+  /** Present while the run waits for its files, runs its setup, or has only its teardown left. */
   phase?: "files" | "setup" | "teardown";
   /** This is present if the run is a k6 script, or an Artillery file with a processor. */
   script?: true;
   /** This is present if the run executes code of the user, in any language. */
   hasCode?: true;
-  /** The verdict judges the thresholds alone, and the outcome the whole run. That is present once the run has ended. */
+  /** `verdict` covers only the thresholds. `outcome` covers the whole run, and is present once the run has ended. */
   verdict: "pass" | "fail" | "none";
   outcome?: Outcome;
   /** Only a command with `--baseline` sets this. */
@@ -216,15 +212,15 @@ export interface Summary {
   /** The longest time that the plan's load can take. It is absent for a run without an end, and in summaries of 0.1.0. */
   plannedSeconds?: number;
   /**
-   * The run ends within this time, with its graceful stop and one attempt at its teardown. The field is absent once it
-   * has ended, and while its start or its end is open.
+   * The run will end within this time, including its graceful stop and one attempt at its teardown. Absent once the run
+   * has ended, and while its start or end time is unknown.
    */
   endsWithinSeconds?: number;
   /** The origins that the plan sends load to. For a script, these are up to 20 of those that it has used so far. */
   targets?: string[];
   /** `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. It is absent if none was. */
   agents: { planned: number; reported: number; lost: number; coverage: number; shortOfCpu?: string[] };
-  /** This lists up to 200 lost agents, whose results are missing from `afterSeconds` on, for at most `maxSeconds`. */
+  /** Up to 200 lost agents. Each one's results are missing from `afterSeconds` on, for at most `maxSeconds`. */
   unreported?: { agent: string; afterSeconds: number; maxSeconds: number }[];
   /**
    * While the run is running, this lists its 200 busiest agents, the busiest first. `load` is the utilisation of an
@@ -233,21 +229,21 @@ export interface Summary {
   members?: { id: string; load: number; generator: GeneratorVerdict }[];
   iterations: IterationCounts;
   /**
-   * This is the ledger of `constant-vus` and `ramping-vus` scenarios, in VU-seconds. Lost time was planned, but its
-   * agent had crashed, had no lease or refused the target. The field is absent if the plan has no such scenario.
+   * Planned and lost VU-seconds of `constant-vus` and `ramping-vus` scenarios. Time is lost if its agent had crashed,
+   * had no lease or refused the target. Absent if the plan has no such scenario.
    */
   vuTime?: { plannedSeconds: number; lostSeconds: number };
   /**
-   * Each entry is a change of the load to `factor` times the plan's. A factor of 0 is a pause. With `vus`, the run
-   * instead ramps to that many at `spawnRate` and holds them.
+   * Each entry is a change of the load to `factor` times the planned load, where 0 is a pause. If `vus` is set, the run
+   * instead ramps to that many VUs at `spawnRate` and holds them.
    */
   changes?: { atSeconds: number; factor: number; vus?: number; spawnRate?: number }[];
-  /** Each is present once its phase is due. */
+  /** `setup` and `teardown` are present from the time when that phase is due. */
   setup?: PhaseSummary;
   teardown?: PhaseSummary;
   /**
-   * Says why a run was aborted, unless a threshold did it: the script called `test.abort()`, the setup failed, or no
-   * agent was ready to run it. With `exception`, the init code of a VU threw instead, or the script's process kept ending.
+   * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, or no agent was
+   * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing.
    */
   abort?: { cause: "script" | "setup" | "unready"; reason: string; exception?: true };
   /** These agents were not ready for all or part of the run, and sent no load in that time. At most ten are listed. */
@@ -263,7 +259,7 @@ export interface Summary {
   noQuorum?: true;
   /** This is present if steps, groups and computed checks are left out or older than the rest. It says from when. */
   tablesAtSeconds?: number;
-  /** This is present if the client lost all agents before the run ended, and wrote the last summary that it had. */
+  /** Set if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;
   /**
    * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
@@ -277,13 +273,13 @@ export interface Summary {
     bytesSent: number;
     bytesReceived: number;
   };
-  /** This has the built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
+  /** The built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
   metrics: Record<string, Metric>;
   scenarios: Record<
     string,
     {
       executor: string;
-      /** This describes the planned load in words. Summaries of earlier releases lack it. */
+      /** The planned load in words. Summaries of earlier releases lack this field. */
       load?: string;
       progress: number;
       target: number;
@@ -296,7 +292,7 @@ export interface Summary {
     string,
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
   >;
-  /** This is present if the agents have more than one zone. Those without a zone have the key "". */
+  /** Present if the agents are in more than one zone. Agents without a zone are listed under the key "". */
   zones?: Record<string, ZoneSummary>;
   checks: Record<string, { passes: number; fails: number }>;
   /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
@@ -305,11 +301,11 @@ export interface Summary {
   groups?: string[];
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
   markedFailed?: { reason: string };
-  /** Lists the variables that the test has read and not found. A script's text shows the others that it reads. */
+  /** Variables that the test read but that were not set, except those that a script names as `__ENV.NAME`. */
   unsetVariables?: string[];
-  /** Lists those of `unsetVariables` that the shell of the command has. Only a command sets it. */
+  /** The `unsetVariables` that are set in the user's shell but were not passed on. Added by the command line. */
   unsentVariables?: string[];
-  /** Counts the scrapes of the target's metrics, with the error of one that failed. It is present with `observe`. */
+  /** The number of scrapes of the target's metrics, and the error of a failed one. Present if the plan has `observe`. */
   observed?: { scrapes: number; failed: number; error?: string };
   /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */
   failedCaptures?: Record<string, number>;
@@ -322,13 +318,13 @@ export interface Summary {
   failures?: Failure[];
   /** With `trace`, these are the ten slowest sampled requests, the slowest first. */
   slowest?: SlowRequest[];
-  /** This is the plan's `trace.link`. */
+  /** The plan's `trace.link`. */
   traceLink?: string;
-  /** This is present if the run had too many series. It names the tag that had the most values. */
+  /** Present if the run had too many series. `tag` is the tag with the most distinct values. */
   overflow?: { tag: string };
   /**
-   * The totals from which `loadswarm artillery` makes Artillery's report. Only that command's runs and those of Artillery
-   * files with JavaScript have them. A rate is the number of its events, and a histogram has the buckets of a trend.
+   * The totals from which `loadswarm artillery` builds Artillery's report. Present only for that command's runs and for
+   * Artillery files with JavaScript. `rates` holds event counts, and `histograms` use the same buckets as trends.
    */
   artillery?: {
     counters: Record<string, number>;
@@ -339,8 +335,8 @@ export interface Summary {
     >;
   };
   /**
-   * A plan with `subscribe` steps has a row for each. Unobserved messages were published while a subscriber was not
-   * listening, or may still have been in flight when it left. Foreign ones had the stamp of another run.
+   * Message counts for each `subscribe` step. `unobserved` messages were published while a subscriber was not
+   * listening, or may still have been in flight when it left. `foreign` messages were published by another run.
    */
   delivery?: Record<
     string,
@@ -348,25 +344,22 @@ export interface Summary {
   >;
   /** This is present if the run is a locustfile. */
   locust?: LocustResults;
-  /** This is present if a scenario may wait for the VUs of another. `startedAtMs` counts from the start of the run. */
+  /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */
   vuGroups?: { scenario: string; startedAtMs?: number; stoppedVus: number }[];
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;
-    /**
-     * This is the rate of arrivals, averaged over the run so far, that agents could not send because of their own
-     * limits.
-     */
+    /** Iterations per second, averaged over the run so far, that agents could not start because of their own limits. */
     unmet?: number;
     /**
-     * This is present if a script kept the agents from reading responses often and long enough to inflate the timings.
-     * It counts those requests, and has the median and the maximum of the most that each can have waited.
+     * Present if a script blocked the agents from reading responses often and long enough to inflate the timings.
+     * `requests` counts the affected requests. `med` and `max` are taken over the upper bound of each one's delay.
      */
     readDelay?: { requests: number; med: number; max: number };
   };
   series: SeriesPoint[];
-  /** While the run is running, this is its last complete second. `agents` counts those that have a share now. */
+  /** While the run is running, its last complete second. `agents` counts the agents that are sending load now. */
   current?: SeriesPoint;
-  /** While a run whose `series` has wider intervals is running, this has its last two minutes, second by second. */
+  /** The last two minutes, second by second. Present while the run is running, if `series` has longer intervals. */
   recent?: SeriesPoint[];
 }

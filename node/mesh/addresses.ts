@@ -32,7 +32,7 @@ export function advertisedAddresses(own: readonly string[]): string[] {
   return short.toSorted((a, b) => turns.get(a)! - turns.get(b)!).slice(0, MAX_ADVERTISED_ADDRESSES);
 }
 
-/** The value of --advertise. Port 0 stands for the one on which the agent listens. */
+/** The value of --advertise. Port 0 means the port on which the agent listens. */
 export type Advertise = HostPort | "none";
 
 /** Throws CONFIG_INVALID. */
@@ -48,7 +48,7 @@ export function parseAdvertise(text: string): Advertise {
   throw invalidConfig(`--advertise: other agents cannot dial "${text}"`, hint);
 }
 
-/** Adds what --advertise says to an agent's own addresses (core/membership/relays.ts). */
+/** Adds the address from --advertise to the agent's own, in the form that core/membership/relays.ts reads. */
 export function withAdvertised(own: readonly string[], advertise: Advertise | null): readonly string[] {
   if (advertise === null) return own;
   const kept = own.slice(0, MAX_ADVERTISED_ADDRESSES - 2);

@@ -73,9 +73,7 @@ export class Admission {
   }
 }
 
-/**
- * Returns the key under which an address is rate-limited. IPv6 is keyed by /64 prefix, since one host has all of it.
- */
+/** Returns the key by which an address is rate-limited. For IPv6 it is the /64 prefix, since one host may own a /64. */
 function networkOf(ip: string): string {
   if (!isIPv6(ip) || ip.includes(".")) return ip;
   const [head = "", tail] = ip.split("::");

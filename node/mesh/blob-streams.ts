@@ -27,8 +27,8 @@ const NEXT_CHUNK = Uint8Array.of(1);
 /** An agent sends at most this many bytes of files a second. Encrypting them takes time from its main thread. */
 const BYTES_PER_SECOND = 64 * 1024 * 1024;
 /**
- * An agent sends this many large files at once, and tells other peers to try again. A few fast copies, which are then
- * passed on, reach a large swarm sooner than many slow ones.
+ * An agent sends at most this many large files at once, and tells further peers to retry. A few fast copies, which
+ * their receivers then pass on, reach a large swarm sooner than many slow copies.
  */
 const MAX_UPLOADS = 3;
 
@@ -45,7 +45,7 @@ export class BlobStreams implements BlobNetwork {
 
   serve(source: BlobSource): Promise<void> {
     return this.#host.handle(PROTOCOL, (stream, { remotePeer }) => {
-      // The requester sees the reset of the stream and turns to another peer.
+      // On an error, reset the stream, so that the requester tries another peer.
       this.#respond(stream, remotePeer.toString(), source).catch((cause: unknown) => abort(stream, cause));
     });
   }
@@ -107,7 +107,7 @@ export class BlobStreams implements BlobNetwork {
       this.#events.malformed(peer, new Error("a request for a file is invalid"));
       throw new Error("the request is invalid");
     }
-    // This read fails when the requester ends the stream, or when it has left the stream open for too long.
+    // Wait for the requester to end the stream, which makes this read throw. So does a timeout.
     await readByte(channel);
     throw new Error("the peer wants more than the file");
   }

@@ -1,7 +1,7 @@
-// Sends one request to another agent and returns its response, on a stream of their own. The history of runs and samples use this.
+// Request and response calls between agents, each on its own stream. They carry the history of runs and samples.
 //
-// Each message is its length and then chunks. The receiver asks for every chunk after the first with one byte, so a
-// heartbeat that shares the connection never waits behind more than one chunk.
+// A message is sent as its length followed by chunks. The receiver asks for each chunk after the first with one byte,
+// so a heartbeat on the same connection never waits behind more than one chunk.
 
 import { Duplex } from "node:stream";
 import type { Stream } from "@libp2p/interface";
@@ -11,7 +11,7 @@ import { MAX_CALL_BYTES, type Reachable, type StreamNetwork } from "./network.ts
 import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
 
 const CHUNK_BYTES = 128 * 1024;
-/** An agent receives this many bytes of requests at once, and refuses more. Their senders try again later. */
+/** The most bytes of requests that an agent receives at once. Further requests are refused, and their senders retry. */
 const MAX_RECEIVING_BYTES = 2 * MAX_CALL_BYTES;
 
 export class Calls implements StreamNetwork {
@@ -73,7 +73,7 @@ export class Calls implements StreamNetwork {
     } finally {
       this.#receivingBytes -= sizeBytes;
     }
-    // This read fails when the requester ends the stream, or when it has left the stream open for too long.
+    // Wait for the requester to end the stream, which makes this read throw. So does a timeout.
     await readByte(channel);
     throw new Error("the peer sent more than its request");
   }
@@ -83,7 +83,7 @@ function channelOf(stream: Stream): Channel {
   return byteStream(stream, { maxBufferSize: 2 * CHUNK_BYTES });
 }
 
-/** Both sides of such a stream keep little in flight, so it is aborted if more piles up in either direction. */
+/** Wraps a libp2p stream as a Node.js `Duplex`. Little should be in flight, so it aborts if data piles up either way. */
 function duplexOf(stream: Stream): Duplex {
   const end = (): void => abort(stream, new Error("the stream has ended"));
   const duplex = new Duplex({

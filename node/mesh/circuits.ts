@@ -6,7 +6,7 @@ import { type Host, MAX_CONNECTIONS } from "./host.ts";
 
 type Components = CircuitRelayServerComponents & CircuitRelayTransportComponents;
 
-/** The transport's public way to reserve is to listen, which would leave a listener behind for each lost connection. */
+/** We reserve through this internal store. The public way, `listen`, leaks a listener for each lost connection. */
 interface CircuitTransport extends Transport {
   readonly reservationStore: {
     hasReservation(relay: PeerId): boolean;
@@ -45,7 +45,7 @@ export class Circuits {
   enable(): Promise<CircuitTransport> {
     return (this.#transport ??= import("@libp2p/circuit-relay-v2").then(async ({ circuitRelayTransport }) => {
       const transport = circuitRelayTransport({ reservationConcurrency: 3 })(this.#components) as CircuitTransport;
-      // The transport opens one stream to the relay for each circuit, with the options of the dial. libp2p allows 64.
+      // Raise libp2p's limit of 64 outbound streams, because each relayed connection takes one stream to the relay.
       const dial = transport.dial.bind(transport);
       transport.dial = (address, options) =>
         dial(address, Object.assign({ maxOutboundStreams: MAX_CONNECTIONS }, options));
@@ -55,7 +55,7 @@ export class Circuits {
     }));
   }
 
-  /** Asks the relay at the other end to pass on connections to this host, unless it already does. */
+  /** Asks the relay at the other end of the connection to forward connections to this host, unless it already does. */
   async reserve({ remotePeer }: Connection): Promise<void> {
     const { reservationStore } = await this.enable();
     if (!reservationStore.hasReservation(remotePeer)) await reservationStore.addRelay(remotePeer, "configured");

@@ -1,5 +1,4 @@
-// Provides the timeout of a dial, which is longer while agents are short of CPU. A handshake that is given up would have
-// to be paid for again.
+// The timeout for a dial. It is longer while agents are short of CPU, because redoing a handshake costs more CPU.
 
 import { NO_SLOWDOWN, type TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
 import type { NetworkEvents } from "./network.ts";
@@ -8,7 +7,7 @@ export function slowdownOf(swarm: Pick<NetworkEvents, "slowdown">): TimeoutScale
   return swarm.slowdown?.() ?? NO_SLOWDOWN;
 }
 
-/** The slowdown is read when the timeout is due, because the dials themselves may be what raises it. */
+/** The timeout factor is read only when the timeout expires, because the dials themselves may cause the CPU shortage. */
 export function dialTimeout(timeoutMs: number, swarm: Pick<NetworkEvents, "slowdown">): AbortSignal {
   const controller = new AbortController();
   let timeouts = 0;

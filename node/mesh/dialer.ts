@@ -35,8 +35,8 @@ const SEEDS_PER_ROUND = 8;
  */
 const LINKS_PER_ROUND = 3;
 /**
- * How often (+-50 %) a shared address is dialled again although it led to a member or to this agent itself. Otherwise
- * agents behind one load balancer could remain separate swarms forever. A handshake with oneself costs 20 ms.
+ * How often (+-50 %) a load balancer's address is redialled, even if it last led to a member or to this agent itself.
+ * Otherwise agents behind one load balancer could remain separate swarms forever. A handshake with oneself costs 20 ms.
  */
 const RECHECK_MS = 60_000;
 const RECHECK_ALONE_MS = 5000;
@@ -48,13 +48,13 @@ const MAX_FOUND = 10_000;
  */
 const SEED_DIAL_TIMEOUT_MS = 5000;
 /**
- * Two members that become neighbours would dial each other at once, and one of the two handshakes would be wasted. One
- * of them therefore waits this long, scaled by the slowdown. A longer wait would come near the timeout for a silent neighbour.
+ * When two members become neighbours, one of them waits this long before dialling (longer during a CPU shortage), so
+ * that they do not both pay for a handshake. A longer wait would come close to the timeout for a silent neighbour.
  */
 const SECOND_DIAL_MS = 200;
 /**
- * An agent that has heard of a lineage only from other newcomers waits once or twice this long, scaled by the slowdown, before it
- * dials the members. Agents that start together pass through several lineages within seconds.
+ * A newcomer that has no link to a member yet waits one to two times this long (longer during a CPU shortage) before it
+ * dials the members. Agents that start together switch swarms several times within seconds.
  */
 const FIRST_CONTACT_MS = 300;
 
@@ -82,7 +82,7 @@ export class Dialer {
   readonly #routes: Routes;
   readonly #options: DialerOptions;
   #wanted = new Map<string, MemberRecord>();
-  /** These wanted members are not dialled yet. */
+  /** Wanted members whose first dial is being delayed. */
   readonly #awaited = new Set<string>();
   readonly #dialling = new Map<string, Promise<void>>();
   /** The seed addresses that led back to this agent. */
@@ -130,7 +130,7 @@ export class Dialer {
 
   #dialWanted(): void {
     const { needsRelay: isBehindRelay, log } = this.#options;
-    // A link that a member has opened through a relay is replaced by a direct one if this agent can dial it.
+    // If this agent is behind a relay, treat a relayed link to a directly reachable member as missing, to replace it.
     const isLinked = (member: Reachable): boolean =>
       this.#links.has(member.id) && !(isBehindRelay && !needsRelay(member) && this.#links.isRelayed(member.id));
     for (const member of this.#wanted.values())
@@ -199,7 +199,7 @@ export class Dialer {
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
-    // Without this, each agent would in time shake hands with every other, only to find that it is a member.
+    // Skip the addresses of members. Otherwise each agent would eventually do a useless handshake with every other one.
     const ofMembers = alone ? undefined : this.#options.memberAddresses?.();
     // A member on another machine may advertise the same loopback address as a seed on this one.
     const isOfMember = (address: string): boolean => ofMembers?.has(address) === true && !isLoopbackAddress(address);
@@ -211,7 +211,7 @@ export class Dialer {
       const shared = addresses.filter((one) => this.#isShared(one) && !chosen.includes(one));
       chosen.unshift(...sample(shared, 1));
     }
-    // One more link is enough to merge two swarms, and while a large one forms, nearly every seed is still unknown.
+    // A well-linked agent dials only one more seed. That is enough to merge two swarms, and avoids a flood of dials.
     const length = this.#links.count() < LINKS_PER_ROUND ? LINKS_PER_ROUND : 1;
     await Promise.all(Array.from({ length }, () => this.#dialUntilFound(chosen)));
     if (this.#stopped || this.#links.count() > 0) return;
@@ -219,7 +219,7 @@ export class Dialer {
     this.#warnings.warnOfSilence([...join, ...joinNames].map(hostPortText), failed, performance.now());
   }
 
-  /** Takes one address after the other from the list, until an agent responds. */
+  /** Removes addresses from the list and dials them one by one, until an agent responds. */
   async #dialUntilFound(addresses: string[]): Promise<void> {
     while (addresses.length > 0 && !this.#stopped) if (await this.#dialSeed(addresses.shift()!)) return;
   }
@@ -235,8 +235,8 @@ export class Dialer {
       this.#warnings.dialled(hostPortOf(address), false);
       return true;
     } catch (cause) {
-      // An agent that has passed the handshake before has the right key, so its silence means that it is stalled.
-      // While the swarm is short of CPU, that is the likely reason for any silence.
+      // Do not warn of a wrong key after a timeout if this address has passed a handshake before, or if the swarm is
+      // short of CPU. The agent there is more likely stalled.
       const isStalled = (this.#found.has(address) || slowdownOf(this.#options).isActive) && isTimeout(cause);
       if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
@@ -274,7 +274,7 @@ export class Dialer {
   }
 }
 
-/** Returns true for exactly one order of two ids, so that every agent is first for about half of its neighbours. */
+/** Picks which of two agents dials first. The hash makes every agent first for about half of its neighbours. */
 function dialsFirst(one: string, other: string): boolean {
   return one < other === (((hash32(one, 0) ^ hash32(other, 0)) & 1) === 0);
 }

@@ -35,7 +35,7 @@ export async function readFrames(stream: Stream, sink: FrameSink): Promise<never
     const leave = entering === null ? null : await whilePaused(stream, entering);
     try {
       if (inbox.byteLength < sizeBytes) await untilArrived(inbox, sizeBytes, leave !== null);
-      // The stream is paused meanwhile, so that the sender can get only a little ahead.
+      // Pause the stream while the frame is processed, so that the sender can get only a little ahead.
       pause(stream);
       const sinceMs = performance.now();
       await sink.frame(inbox.take(sizeBytes));
@@ -51,7 +51,7 @@ export async function readFrames(stream: Stream, sink: FrameSink): Promise<never
   }
 }
 
-/** The bytes of a large frame stay at the sender until memory is reserved for them. */
+/** Pauses the stream until `entering` resolves, so that a large frame stays at the sender until memory is reserved. */
 async function whilePaused<T>(stream: Stream, entering: Promise<T>): Promise<T> {
   pause(stream);
   const result = await entering;
@@ -59,7 +59,7 @@ async function whilePaused<T>(stream: Stream, entering: Promise<T>): Promise<T> 
   return result;
 }
 
-/** Waits for the rest of a frame. One that holds reserved memory must arrive within a timeout. */
+/** Waits for the rest of a frame. With `hasTimeout`, used while memory is reserved for it, the wait is limited. */
 async function untilArrived(inbox: Inbox, sizeBytes: number, hasTimeout: boolean): Promise<void> {
   const giveUp = (): void =>
     inbox.fail(new MalformedStream(`a frame of ${sizeBytes} bytes did not arrive within ${LARGE_FRAME_MS} ms`));

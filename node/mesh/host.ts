@@ -31,8 +31,8 @@ export const TOPIC = "loadswarm/1/runs";
 const UNBOUNDED_INBOUND = 1e9;
 const MAX_PENDING_INBOUND = 1024;
 /**
- * The timeout for each step of setting up a link. That normally takes 10 ms, but many seconds when a whole swarm starts
- * on too few cores, and a handshake that is given up has to be paid for again. The dialer has shorter timeouts of its own.
+ * The timeout for each step of setting up a link. A step normally takes 10 ms, but many seconds when a whole swarm
+ * starts on too few cores, and redoing a handshake costs more CPU. The dialer has shorter timeouts of its own.
  */
 export const HANDSHAKE_TIMEOUT_MS = 20_000;
 /**
@@ -86,7 +86,7 @@ export interface HostOptions {
    * The interval between checks for disconnected peers. A peer that is absent at two consecutive checks is forgotten.
    */
   readonly forgetMs?: number;
-  /** If this is false, the caller chooses which peers to identify (topic-peers.ts). */
+  /** If false, libp2p's identify protocol does not run on every connection, and topic-peers.ts chooses where it runs. */
   readonly identifiesAll?: boolean;
 }
 
@@ -107,7 +107,7 @@ export async function createHost(
   }: HostOptions = {},
 ): Promise<Host> {
   const isTooMany = (peer: PeerId) => node.getConnections(peer).length >= MAX_CONNECTIONS_PER_PEER;
-  // The gater is the only place where libp2p hands out the socket of every connection.
+  // Patch the sockets here, because the connection gater is the only hook in which libp2p exposes every socket.
   const checkEncrypted = (peer: PeerId, connection: MultiaddrConnection): boolean => {
     readBeforeClosing(connection);
     writeWhole(connection);
@@ -140,11 +140,11 @@ export async function createHost(
       // The dialer (dialer.ts) redials forever, whereas libp2p would give up after five attempts.
       reconnectRetries: 0,
     },
-    // The monitor aborts a link when a busy agent responds late to a ping. In one measurement, no link survived 17 s of
+    // Disable libp2p's monitor, which aborts a link when a busy agent answers a ping late. No link survived 17 s of
     // load.
     connectionMonitor: { enabled: false },
     services: {
-      // With these, circuits.ts can add a transport later.
+      // Exposes libp2p's internal components, so that circuits.ts can add the relay transport later.
       parts: (components: unknown) => ({ components }),
       identify: identify({ runOnConnectionOpen: identifiesAll, timeout: HANDSHAKE_TIMEOUT_MS }),
       pubsub: gossipsub({

@@ -8,7 +8,7 @@ const GRACE_MS = 2500;
 const WARN_ALONE_MS = 10_000;
 /** The interval between warnings while the agent has links, but some seed address still fails its handshake. */
 const WARN_LINKED_MS = 60_000;
-/** An agent with links warns only after this many failures in a row, because a seed that restarts causes one. */
+/** An agent that has links warns only after this many failures in a row, since a restarting seed causes one failure. */
 const MIN_FAILURES_LINKED = 2;
 /** The maximum number of addresses whose failed handshakes are counted. */
 const MAX_ADDRESSES = 10_000;
@@ -35,7 +35,7 @@ export class JoinWarnings {
     if (failures > 0 || this.#failures.size < MAX_ADDRESSES) this.#failures.set(address, failures + 1);
   }
 
-  /** Forgets all addresses but these, because the others will not be dialled again. */
+  /** Forgets the failures of all addresses except `addresses`, because the others will not be dialled again. */
   retain(addresses: readonly string[]): void {
     const kept = new Set(addresses);
     for (const address of this.#failures.keys()) if (!kept.has(address)) this.#failures.delete(address);
@@ -49,7 +49,7 @@ export class JoinWarnings {
     this.#log.warn({ join: seeds, unresolved }, message);
   }
 
-  /** Warns of failed handshakes. It does so with links too, because agents that share a wrong key find each other. */
+  /** Warns of failed handshakes, even if this agent has links, because agents with the same wrong key link to each other. */
   warnOfHandshakes(isAlone: boolean, nowMs: number): void {
     if (nowMs < this.#nextHandshakeMs) return;
     const failing = [...this.#failures].filter(([, failures]) => isAlone || failures >= MIN_FAILURES_LINKED);

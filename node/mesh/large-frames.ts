@@ -2,14 +2,9 @@
 
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 
-/**
- * Frames up to this size need no reservation. Even one from every linked non-member takes less than LARGE_FRAMES_BYTES.
- */
+/** Frames up to this size need no reservation. One from every linked non-member still totals under LARGE_FRAMES_BYTES. */
 export const SMALL_FRAME_BYTES = 32 * 1024;
-/**
- * The budget for large frames holds one of maximum size, or the complete states of several swarms. Decoding them takes
- * as much memory again.
- */
+/** The memory budget for large frames: one frame of maximum size, or several full states. Decoding doubles the memory. */
 export const LARGE_FRAMES_BYTES = MAX_FRAME_BYTES;
 /**
  * A peer loses its link if a large frame takes longer than this to arrive. At 1 MB/s it is enough for the largest

@@ -11,12 +11,9 @@ import { batchWindowUpdates } from "./window-updates.ts";
 
 /** The libp2p protocol id of frame streams. Its version is the version of the wire format. */
 const PROTOCOL = "/loadswarm/frames/1";
-/**
- * The maximum number of bytes queued for a slow peer. Beyond that its link is closed, and the hello on the next link
- * brings the peer up to date.
- */
+/** The most bytes queued for a slow peer. Beyond that the link is closed, and the peer catches up when it reconnects. */
 const MAX_QUEUED_BYTES = 4 * MAX_FRAME_BYTES;
-/** The length prefix of a frame up to this size has at most two bytes. */
+/** Frames up to this size can skip the queue, because their length prefix fits the two bytes that `#write` encodes. */
 const MAX_DIRECT_BYTES = 2 ** 14 - 1;
 /** How long a stopping agent waits for its last frames to be read. A hung peer must not block the shutdown. */
 const FLUSH_TIMEOUT_MS = 2000;
@@ -230,8 +227,8 @@ export class Links {
       // The connection may have closed while the stream was negotiated, and no further close event would follow.
       if (connection.status !== "open") return;
       const frames = lpStream(stream, { maxDataLength: MAX_FRAME_BYTES });
-      // A stream on a new connection is a new link. Frames queued on the old one may be lost, and the new hello repairs
-      // that.
+      // Report a new connection as a new link. Frames queued on the old one may be lost, and the peers then
+      // resynchronise.
       const replaces = this.#links.has(peer);
       this.#links.set(peer, { connection, stream, frames, queuedBytes: 0, written: Promise.resolve() });
       stream.addEventListener("close", () => this.#streamClosed(peer, stream), { once: true });
@@ -276,8 +273,8 @@ export class Links {
       });
     } catch (cause) {
       if (cause instanceof MalformedStream) this.#events.malformed(peer, cause);
-      // Without this stream the link cannot receive, so the whole connection is dropped. If a local bug caused the
-      // failure, the next hello restores what the lost frame carried.
+      // Without this stream the link cannot receive, so drop the whole connection. If a local bug caused the failure,
+      // the state exchange after reconnecting restores what the lost frame carried.
       abort(connection, cause);
     }
   }

@@ -51,7 +51,7 @@ const LINK_POLL_MS = 500;
 export class Mesh implements Network {
   readonly self: string;
   readonly key: Ed25519PrivateKey;
-  /** No other process in this network namespace can listen on this address. It is null if the system chose the port. */
+  /** The listen address, which no other process in this network namespace can hold. Null if the system chose the port. */
   boundTo: string | null = null;
   readonly addresses: readonly string[];
   readonly blobs: BlobStreams;
@@ -341,7 +341,8 @@ export class Mesh implements Network {
   async #dropWaiting(peer: string): Promise<void> {
     const waiting = this.#waiting.get(peer);
     if (waiting === undefined) return;
-    // A connection whose link does not come up is dropped (links.ts), but a newer connection may have replaced it.
+    // Keep waiting while a connection exists. links.ts drops one whose link fails, but a newer one may have replaced
+    // it.
     while (this.#host.getConnections().some((one) => one.remotePeer.toString() === peer)) {
       await sleep(LINK_POLL_MS, null, { ref: false });
       if (this.#waiting.get(peer) !== waiting) return;
@@ -351,10 +352,7 @@ export class Mesh implements Network {
   }
 }
 
-/**
- * Returns this thread's CPU time, which takes 1 us. Linux counts in steps of up to 4 ms, so shorter spans are accurate
- * only in sum.
- */
+/** Returns this thread's CPU time. The call takes 1 us. Linux counts in steps of up to 4 ms, so only sums are accurate. */
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;

@@ -19,7 +19,7 @@ export interface Network {
   readonly samples: CallNetwork;
   readonly values: CallNetwork;
   readonly messages: StreamNetwork;
-  /** This carries the pushes that a leaver could not deliver. Its sender is no longer a member by then. */
+  /** Carries metric pushes that a leaving agent could not deliver. It accepts former members as senders. */
   readonly pushes: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
@@ -45,7 +45,7 @@ export interface CallNetwork {
   call(to: Reachable, request: Uint8Array): Promise<Buffer>;
 }
 
-/** Also carries streams that begin with a request and then stay open. Agents of release 0.4 refuse those. */
+/** A `CallNetwork` that also has long-lived streams, which begin with a request. Agents of release 0.4 refuse them. */
 export interface StreamNetwork extends CallNetwork {
   accept(take: (request: Buffer, stream: Duplex) => void): Promise<void>;
   open(to: Reachable, request: Uint8Array): Promise<Duplex>;
@@ -111,7 +111,7 @@ export interface NetworkEvents {
   /** Returns the addresses that the members of the agreed view advertise. */
   memberAddresses?(): ReadonlySet<string>;
   zoneOf?(member: MemberId): string | undefined;
-  /** Returns the members through which those that only dial out are reached. */
+  /** Returns the members that relay connections to agents that can only dial out. */
   relays?(): readonly Reachable[];
   /** Stretches the timeouts of dials while agents are short of CPU. */
   slowdown?(): TimeoutScale;

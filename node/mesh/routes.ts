@@ -11,10 +11,10 @@ import type { NetworkEvents, Reachable } from "./network.ts";
 
 /** The timeout for dialling one address of a member. */
 const DIAL_TIMEOUT_MS = 3000;
-/** A handshake takes about six round trips, and each of those through a relay may cross an ocean four times. */
+/** The timeout for a public or relayed address. A handshake takes about six round trips, each possibly intercontinental. */
 const DISTANT_TIMEOUT_MS = 5000;
 
-/** No relay has a connection to the member. It is gone, or it has only just started. */
+/** Thrown if no relay has a connection to the member, which means that the member is gone or has only just started. */
 export class NotAtRelaysError extends Error {}
 
 export type Topology = Pick<NetworkEvents, "zoneOf" | "relays" | "slowdown">;
@@ -35,7 +35,10 @@ export class Routes {
     return this.#host.peerId.toString();
   }
 
-  /** Rejects with the error of the route that should work from anywhere, because only that tells whether the member is gone. */
+  /**
+   * Connects to a member. On failure, rejects with the error of the public or relayed route, if there is one, because
+   * only that route can show that the member is gone.
+   */
   async connect(member: Reachable): Promise<Connection> {
     const advertised = publicAddressOf(member);
     const own = member.addresses.filter((address) => address !== advertised && !address.endsWith(CIRCUIT));
@@ -47,13 +50,13 @@ export class Routes {
       advertised === undefined
         ? this.#throughAny(relays, member)
         : this.#dial(member, [advertised], DISTANT_TIMEOUT_MS);
-    // The private addresses of another zone would lead to unrelated machines of this network.
+    // Skip the private addresses of a member in another zone, because here they would lead to unrelated machines.
     const zone = this.#topology.zoneOf?.(member.id) ?? "";
     if (own.length === 0 || zone !== (this.#topology.zoneOf?.(this.#self) ?? "")) return far();
     return zone === "" ? far().catch((cause) => near().catch(() => Promise.reject(cause))) : near().catch(far);
   }
 
-  /** Connects to each relay that does not know this agent yet. `failed` is told of each attempt that fails. */
+  /** Registers this agent with each relay that does not know it yet. `failed` is called for each attempt that fails. */
   keepReservations(failed: (relay: string, cause: unknown) => void): void {
     for (const relay of this.#topology.relays?.() ?? []) {
       if (this.#reserving.has(relay.id)) continue;
@@ -69,7 +72,7 @@ export class Routes {
     const open = this.#host.getConnections(peerIdFromString(member.id)).find(({ status }) => status === "open");
     if (open !== undefined) return open;
     await this.#circuits.enable();
-    // A random first choice spreads the links, so that the loss of one relay closes only some of a member's.
+    // Start at a random relay, which spreads the links, so that losing one relay closes only some of a member's links.
     const first = Math.floor(Math.random() * relays.length);
     const others = [...relays.slice(first), ...relays.slice(0, first)].filter(({ id }) => id !== this.#self);
     let denials = relays.length - others.length;
@@ -78,7 +81,8 @@ export class Routes {
     for (const relay of others) {
       try {
         await this.connect(relay).catch((cause: unknown) => {
-          // A relay may have crashed together with the member, and must then not outvote the others.
+          // Do not count an unreachable relay in the majority below, because it may have crashed together with the
+          // member.
           reachable--;
           throw cause;
         });
@@ -92,7 +96,7 @@ export class Routes {
     }
     if (denials > 0 && 2 * denials >= reachable)
       throw new NotAtRelaysError("the relays have no connection to the member");
-    // The errors are no cause, because a relay that is gone says nothing about the member.
+    // Do not set `cause`, or a relay's refused connection would be taken as proof that the member is gone.
     throw Object.assign(new Error("no relay reached the member"), { errors });
   }
 

@@ -5,7 +5,7 @@ import type { ByteStream } from "@libp2p/utils";
 import type { Host } from "./host.ts";
 import type { Reachable } from "./network.ts";
 
-/** A peer that takes longer for one step of a transfer is given up. */
+/** A transfer is aborted if the peer takes longer than this for one step. */
 const STEP_TIMEOUT_MS = 10_000;
 
 export interface StreamEvents {

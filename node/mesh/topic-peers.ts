@@ -1,7 +1,7 @@
-// Chooses the connections that carry gossipsub, which uses a connection once either end has identified the other.
+// Chooses the connections that carry gossipsub, which starts on a connection once libp2p's identify has run on it.
 //
-// Doing that on every connection would triple the streams that a new link must open, and opening them is most of the
-// work of forming a swarm. Runs also travel over all links, so the topic needs only enough peers to be connected.
+// Running identify on every connection would triple the streams that a new link must open, which is most of the work of
+// forming a swarm. Runs also travel over all links, so gossipsub needs only enough peers to be connected.
 
 import type { Connection } from "@libp2p/interface";
 import type { Host } from "./host.ts";
@@ -13,7 +13,7 @@ export function keepTopicPeers(host: Host): void {
   const chosen = new Set<Connection>();
   const choose = (): void => {
     for (const connection of chosen) if (connection.status !== "open") chosen.delete(connection);
-    // The oldest connections lead to seeds, and will soon be closed.
+    // Prefer the newest connections, because the oldest lead to seeds and will soon be closed.
     for (const connection of host.getConnections().toReversed()) {
       if (chosen.size >= CHOSEN_PEERS) return;
       if (connection.status !== "open" || chosen.has(connection)) continue;

@@ -82,9 +82,7 @@ export function listenToTopic(
   pubsub.subscribe(TOPIC);
 }
 
-/**
- * Decodes a gossip message and rejects it unless it contains only runs. Anything else would be needlessly sent to all.
- */
+/** Decodes a gossip message and rejects it unless it contains only runs, since nothing else needs to reach all agents. */
 function decodeRuns(bytes: Uint8Array, operators: Operators | null): Frame {
   const refused = operators?.refused;
   const frame = decodeFrame(bytes, null, operators);

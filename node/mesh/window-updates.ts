@@ -27,7 +27,7 @@ export function batchWindowUpdates(stream: Stream): boolean {
   return true;
 }
 
-/** This is the frame type of a window update in yamux's specification. */
+/** The frame type of a window update in yamux's specification. */
 const WINDOW_UPDATE = 1;
 
 interface Framing extends StreamMuxer {
@@ -35,8 +35,8 @@ interface Framing extends StreamMuxer {
 }
 
 /**
- * yamux opens a stream with a window update that it sends from a microtask. If the connection has just closed, nobody can
- * catch that error, and it would end the agent. The stream's first write fails in any case.
+ * Ignores the error of a window update on a closed connection. yamux sends the first update from a microtask, where the
+ * error could not be caught and would crash the agent. The stream's first write reports the failure anyway.
  */
 export function withSafeWindowUpdates(factory: StreamMuxerFactory): StreamMuxerFactory {
   const create = factory.createStreamMuxer.bind(factory);

@@ -3,14 +3,14 @@
 import type { Socket } from "node:net";
 import type { MultiaddrConnection } from "@libp2p/interface";
 
-/** After one of these, the socket still gives the bytes that it has received, and then ends. */
+/** Write errors after which the socket can still deliver the bytes that it has already received. */
 const PEER_HAS_CLOSED = new Set(["EPIPE", "ECONNRESET"]);
 
 type Written = (error?: NodeJS.ErrnoException | null) => void;
 
 /**
- * Node destroys a socket whose write fails, together with the bytes that wait to be read. After a stall, those may be the
- * only copy of the view in which the peer has left. The reading side closes the connection instead.
+ * Ignores write errors from a closed peer, so that the reading side closes the connection instead. Node would destroy
+ * the socket with its unread bytes, and after a stall those may hold the only copy of the view without that peer.
  */
 export function readBeforeClosing(connection: MultiaddrConnection): void {
   const { socket } = connection as { readonly socket?: Socket };

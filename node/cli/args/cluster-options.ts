@@ -83,7 +83,7 @@ export const DOWN = {
   options: [toggle("force", "stop active runs first, and remove the swarm even if no agent responds"), CONTEXT],
 } as const;
 
-/** The Job's own `publish` gets these options. */
+/** Options that `job` passes on to the `publish` command that runs inside the Job. */
 export const PUBLISHED_BY_JOB = [MIN_AGENTS, ...SOURCE, ...OUTPUTS, ...BASELINE] as const;
 
 export const JOB = {
@@ -111,7 +111,7 @@ export const JOB = {
   ],
 } as const;
 
-/** A Job needs these options of `publish`. */
+/** Options of `publish` that exist for running it inside a Kubernetes Job. */
 export const FOR_JOBS = [
   toggle(
     "own-run",

@@ -13,7 +13,7 @@ const EXAMPLES = [
   ["loadswarm k6 run script.js --to k8s://load", "Add --to, and the same test runs on that swarm."],
 ] as const;
 
-/** What a newcomer needs comes first. A command that no group names is listed in the last one. */
+/** Groups of commands for the help, with those for newcomers first. Any other command is listed under "More". */
 const commandGroups = (ofTools: readonly string[]): (readonly [title: string, names: readonly string[]])[] => [
   ["Run the test that you have, here or with --to on a swarm", ofTools],
   ["Write and run a test", ["run", "init", "convert", "debug", "validate", "demo"]],
@@ -23,7 +23,7 @@ const commandGroups = (ofTools: readonly string[]): (readonly [title: string, na
   ["Look at results", ["report", "compare", "breakpoint"]],
 ];
 
-/** Each key is another way to say an option. The help gives it on that option's line, after these words. */
+/** Each key is a variant of another option. The help shows it on the line of `option`, after the text `words`. */
 const VARIANTS = new Map<string, readonly [option: string, words: string]>([
   ["insecure-skip-tls-verify", ["insecure", "a script also takes"]],
   ["no-connection-reuse", ["disable-keepalive", "for a URL or a script, also"]],

@@ -12,7 +12,7 @@ import { nearest } from "../../plan/syntax/suggest.ts";
 
 export interface CommandSpec {
   readonly summary: string;
-  /** If the first argument is the word `restAfter`, it and everything after it are arguments, whatever they look like. */
+  /** If the first argument equals `restAfter`, all following arguments are positional, even if they look like flags. */
   readonly positionals: readonly {
     readonly name: string;
     readonly required: boolean;
@@ -20,15 +20,15 @@ export interface CommandSpec {
     readonly isRepeated?: true;
   }[];
   readonly options: readonly OptionSpec[];
-  /** The help begins with the options of these names, each with only the first clause of its text. */
+  /** Names of the options that the help lists first, each with only the first clause of its description. */
   readonly mostUsed?: readonly string[];
   /** The help shows these command lines, each with what it does. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
-  /** In this command, these options are flags only. Their variables and config entries are meant for another. */
+  /** Options that this command reads only from flags. Their variables and config entries are for other commands. */
   readonly flagsOnly?: readonly OptionSpec[];
 }
 
-/** Users of hey, oha, wrk, curl and Locust type these flags. Each maps to the option that does the same here. */
+/** Maps flags of hey, oha, wrk, curl and Locust to our equivalent option, which an error then suggests. */
 const ELSEWHERE = new Map([
   ["-z", "duration"],
   ["--run-time", "duration"],
@@ -101,7 +101,7 @@ export function variableOf(name: string): string {
   return `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** A swarm that refuses a target names --allow-target, which users then add to the command that has --to. */
+/** Hint for users who pass --allow-target together with --to, because a swarm's refusal mentioned that flag. */
 export function allowTargetHint(argv: readonly string[]): string {
   const options = { to: { type: "string" }, "kube-context": { type: "string" } } as const;
   const { to = "", "kube-context": context } = parseArgs({ args: [...argv], options, strict: false }).values;
@@ -199,7 +199,7 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
 
 async function parseConfig(text: string): Promise<unknown> {
   const yaml = await import("yaml");
-  // The YAML library does not take a lone CR for a line end.
+  // The YAML library does not treat a lone CR as a line ending.
   const lines = text.split(/\r\n?|\n/);
   try {
     return yaml.parse(lines.join("\n"), { maxAliasCount: 100, merge: true }) ?? {};

@@ -5,10 +5,10 @@ import { variableOf } from "./options.ts";
 
 const PREFIX = "LOADSWARM_";
 
-/** These variables are no options. The program, its launcher, the example CI jobs or the project's tests read them. */
+/** Variables that match no option, but are read by the program, its launcher, the example CI jobs or the tests. */
 const OTHERS = ["config", "token", "debug", "library", "python", "runtime", "package", "bench"];
 
-/** Kubernetes sets these in every pod for each Service whose name is or begins with `loadswarm`. */
+/** Matches the variables that Kubernetes sets in every pod for a Service whose name starts with `loadswarm`. */
 const OF_SERVICE = /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:ADDR|PORT|PROTO))?$/;
 const SERVICE_URL = /^(?:tcp|udp|sctp):\/\//;
 

@@ -20,7 +20,7 @@ const byRate = (steps: readonly Step[]): Step[] => steps.toSorted((a, b) => a.ra
 
 export function stepLine(step: Step, number: number): string {
   const figures = `${loadText(step.rate, step)}, p95 ${duration(step.p95)}, ${failedText(step)} failed`;
-  // The figures already have the share of failed requests.
+  // `figures` already includes the share of failed requests, so do not repeat it in the reason.
   const reason = step.topFailure === undefined ? step.reason : `mostly ${step.topFailure}`;
   return printable(`step ${number}: ${step.passed ? "✓" : "✗"} ${figures}${step.passed ? "" : ` (${reason})`}`);
 }

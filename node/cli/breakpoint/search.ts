@@ -6,9 +6,9 @@ import { toolOf } from "../tools.ts";
 
 /** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
 const PRECISION = 0.04;
-/** The rate reaches the maximum within this many raises, which leaves five of twelve steps for narrowing it down. */
+/** The rate is raised at most this often to reach the maximum. That leaves five of twelve steps for bisecting. */
 const MAX_RAISES = 6;
-/** A target that fails below this fraction of the first rate is taken to be down. */
+/** A target that fails even at this fraction of the starting rate is considered down. */
 const MIN_FRACTION_OF_START = 1 / 64;
 
 export interface Tried {
@@ -45,7 +45,7 @@ export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus":
   throw usageError("--max-vus is below --vus", "The search starts at --vus and goes up.");
 }
 
-/** Like `nextRate` for whole numbers. What a step has served says nothing about the users that would pass. */
+/** Like `nextRate`, for a whole number of users. Ignores `servedRate`, which says nothing about a number of users. */
 export function nextUsers(steps: readonly Tried[], start: number, max: number): number | null {
   const next = nextRate(
     steps.map((step) => ({ ...step, servedRate: 0 })),
@@ -73,7 +73,7 @@ export function nextRate(steps: readonly Tried[], startRate: number, maxRate: nu
     return low >= maxRate ? null : raised > maxRate * (1 - PRECISION) ? maxRate : raised;
   }
   if (high - low <= PRECISION * high || high <= startRate * MIN_FRACTION_OF_START) return null;
-  // The two rates around what the first failing step served end the search if that was the limit.
+  // The throughput of the first failing step is a good guess of the limit, so try just below and just above it.
   const { servedRate } = steps.find(({ passed }) => !passed)!;
   const guesses = [0.98, 1.02].map((factor) => rounded(servedRate * factor));
   const guess = guesses.find((rate) => rate > low * (1 + PRECISION / 4) && rate < high * (1 - PRECISION));

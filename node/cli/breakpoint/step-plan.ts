@@ -6,7 +6,7 @@ import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
-/** A count or a throughput would fail every step below the plan's own rate. */
+/** A lower bound on a count or a throughput would fail in every step whose rate is below the plan's own rate. */
 function dependsOnRate(
   { metric, aggregator, comparison }: Threshold,
   isFraction: (metric: string) => boolean,
@@ -15,7 +15,7 @@ function dependsOnRate(
 }
 
 export class StepPlan {
-  /** These thresholds of the plan are left out, as `metric expression`. */
+  /** The thresholds that were dropped from the plan, each formatted as `metric expression`. */
   readonly leftOut: readonly string[];
   readonly #plan: Plan;
   readonly #document: Document;
@@ -24,7 +24,7 @@ export class StepPlan {
     this.#plan = plan;
     const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
     const leftOut: string[] = [];
-    // The plan lists its thresholds in the order of the document.
+    // Index into `plan.thresholds`, which has the same order as the thresholds in the document.
     let next = 0;
     const kept = Object.entries(thresholds as Record<string, unknown[]>).map(([selector, list]) => {
       const usable = list.filter(() => {
@@ -38,7 +38,7 @@ export class StepPlan {
     this.leftOut = leftOut;
   }
 
-  /** Returns the document in which the scenarios together start `rate` iterations per second, or have that many users. */
+  /** Returns the plan document for one step. `rate` is the total iterations per second, or the number of users. */
   at(rate: number, durationMs: number): string {
     const document = structuredClone(this.#document);
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};

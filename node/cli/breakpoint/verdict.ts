@@ -8,13 +8,13 @@ import { percent, trim } from "../../summary/format.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { type Bounds, type Tried, boundsOf } from "./search.ts";
 
-/** Without thresholds, a step fails from this fraction of failed requests on. */
+/** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
 const MAX_FAILED_FRACTION = 0.01;
-/** The agents that are asked for should be this busy at most, because a saturated generator inflates latencies. */
+/** Highest utilisation assumed when estimating `agentsNeeded`, because a saturated generator inflates latencies. */
 const MAX_UTILISATION = 0.8;
 
 export interface Step extends Tried {
-  /** This is present for a locustfile, whose `rate` is a number of users and whose `achievedRate` counts requests. */
+  /** Set for a locustfile. `rate` is then a number of users, and `achievedRate` is in requests per second. */
   readonly unit?: "users";
   readonly run: string;
   /** The iterations per second that were started. */
@@ -26,7 +26,7 @@ export interface Step extends Tried {
   readonly p95: number;
   readonly p99: number;
   readonly agents: number;
-  /** Both are present if the step failed. */
+  /** `limitedBy` and `reason` are set if the step failed. */
   readonly limitedBy?: "target" | "generator";
   readonly reason?: string;
   /** The most frequent failure is present if the step failed because of `failedFraction`. */
@@ -36,9 +36,9 @@ export interface Step extends Tried {
 export interface Breakpoint extends Bounds {
   readonly schema: "loadswarm.breakpoint/1";
   readonly plan: string;
-  /** With this, `sustainedRate`, `firstFailingRate` and `maxRate` are numbers of users. */
+  /** If set, `sustainedRate`, `firstFailingRate` and `maxRate` are numbers of users. */
   readonly unit?: "users";
-  /** The limit is null if the search was interrupted before a step failed. */
+  /** Null if the search was interrupted before any step failed. */
   readonly limitedBy: "target" | "generator" | "max-rate" | null;
   readonly maxRate: number;
   /** If the generator was the limit, about this many agents like the present ones can send `maxRate`. */
@@ -73,14 +73,14 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
 }
 
 /**
- * Returns why a step says nothing about the target or about the generator's capacity, or null if it does. Load is also
- * missed if an idle agent stalls or is lost.
+ * Returns why a step is inconclusive, or null if it is valid. A step is inconclusive if it missed its rate although the
+ * generator was not saturated, for example because an agent stalled or was lost.
  */
 export function whyDisturbed(summary: Summary): string | null {
   return isSaturated(summary) ? null : whyRateNotMet(summary);
 }
 
-/** A stall marks a second or two as `bottleneck`, whereas a generator at its limit stays there. */
+/** More than half of the seconds must be rated `bottleneck`, because a brief stall also gets that rating. */
 function isSaturated({ series, errors, iterations }: Summary): boolean {
   const judged = series.filter(({ generator }) => generator !== undefined);
   const isBusy = judged.filter(({ generator }) => generator === "bottleneck").length > judged.length / 2;
@@ -105,7 +105,7 @@ function targetReason({ thresholds, failures = [], requests }: Summary, failedFr
     const value = crossed.value === null ? "has no value" : `is ${trim(crossed.value)}`;
     return { reason: `${crossed.metric} ${crossed.expression} ${value}${top}` };
   }
-  // Thresholds cannot see a request that never ended.
+  // Requests that never got a response do not affect thresholds, so check for them separately.
   const hasThresholds = thresholds.some(({ level }) => level !== "warn");
   const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
   if (!(fraction >= MAX_FAILED_FRACTION)) return null;

@@ -12,28 +12,28 @@ export interface Workload {
   /** This is the number of request steps in the plan. */
   readonly steps: number;
   readonly scenarios: number;
-  /** The test allows this many workers on an agent. Null leaves the number to the agent. */
+  /** The most workers per agent that the test allows, or null if the agent decides. */
   readonly maxWorkers: number | null;
 }
 
 export interface Machines {
   readonly nodeCores: number;
-  /** This is the number of available nodes. Null means as many as the plan needs. */
+  /** The number of available nodes. Null means as many as the plan needs. */
   readonly nodes: number | null;
   /** Null means the speed that is assumed for the tool. */
   readonly requestsPerCore: number | null;
-  /** The target has this many distinct pairs of address and port. */
+  /** The number of distinct address and port pairs of the target. */
   readonly targetAddresses: number;
-  /** This is the size of one request plus its response, including headers. */
+  /** The size of one request plus its response, including headers. */
   readonly exchangeBytes: number;
   readonly nodeGbps: number;
   readonly ports: number;
   readonly conntrack: number;
-  /** An outbound NAT gives each node this many ports per target address. Null means that the load passes none. */
+  /** Ports that an outbound NAT gives each node per target address. Null if the load does not go through a NAT. */
   readonly snatPorts?: number | null;
 }
 
-/** A limit describes one resource that can run out. */
+/** One resource that can run out. */
 export interface Limit {
   readonly name: string;
   readonly need: number;
@@ -77,11 +77,11 @@ const SNAT_REST_S = 120;
 const FILES = 1_048_576;
 /** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
-/** An agent has this much resident memory without its workers. It was measured with 1 to 8 load threads. */
+/** Resident memory of an agent, not counting its workers. Measured with 1 to 8 load threads. */
 const AGENT_MIB = 130;
 /**
- * A request step takes this much in the agent and in each load thread. Both were measured with 5,000 checked steps,
- * and the thread's 13 kB is rounded up, because sketches grow with the spread of the response times.
+ * Memory per request step: `AGENT_STEP_KIB` in the agent and `WORKER_STEP_KIB` in each load thread, measured with 5,000
+ * checked steps. The thread's 13 kB is rounded up, because sketches grow with the spread of response times.
  */
 const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;

@@ -1,19 +1,19 @@
-// Defines what the load of one tool costs an agent. Each tool's row has its figures, and docs/sizing.md derives them.
+// Defines the CPU and memory that a tool's load costs. Each tool's row.ts has the figures; docs/sizing.md derives them.
 
 import type { Plan } from "../../plan/types.ts";
 
-/** A worker is a load thread, or a process of a tool that runs in processes of its own. */
+/** What running a tool costs an agent. A "worker" is a load thread, or one process of a tool such as Locust. */
 export interface Cost {
-  /** One worker is assumed to send this many requests per second, which is about a quarter of `benchmark`'s figure. */
+  /** Requests per second assumed for one worker, which is about a quarter of the benchmark's result. */
   readonly requestsPerCore: number;
   /** Names the test of docs/benchmarks.md from which the figures come, as in "a simple recorded script". */
   readonly benchmark: string;
-  /** An agent needs this much more memory for a run, however many workers it has. */
+  /** Extra memory that an agent needs for a run, regardless of the number of workers. */
   readonly runMiB: number;
   readonly workerMiB: number;
   /** A VU, or an iteration in flight, takes this much memory with its connection. */
   readonly vuKiB: number;
-  /** Says who owns a connection if the scenario does not say so. */
+  /** The default connection pool, for scenarios that do not set one. */
   readonly pool: "shared" | "per-vu" | "per-iteration";
   /** This is set if the workers are the tool's own processes. */
   readonly processes?: {

@@ -6,9 +6,8 @@ import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
 
-/** Each figure is a separate maximum, because a resource may run out at another time than the peak request rate. */
+/** Each field is its own maximum over the run, because it may peak at a different time than the request rate. */
 export interface Demand {
-  /** This many iterations start per second. */
   readonly iterationsPerSecond: number;
   /** This many iterations are in flight at the assumed latency, including those in a think step. */
   readonly iterationsInFlight: number;
@@ -76,7 +75,7 @@ function sum(a: Demand, b: Demand): Demand {
   };
 }
 
-/** This describes one iteration of a scenario at the assumed latency. */
+/** One iteration of a scenario at the assumed latency. */
 interface Iteration {
   readonly scenario: Scenario;
   readonly requests: number;

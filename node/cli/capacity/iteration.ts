@@ -5,12 +5,12 @@ import type { Plan, Scenario, Step } from "../../plan/types.ts";
 
 export interface Average {
   readonly requests: number;
-  /** The iteration waits for this many responses one after the other. Parallel requests count once. */
+  /** The number of responses that the iteration waits for in sequence. Parallel requests count once. */
   readonly roundTrips: number;
   readonly thinkMs: number;
 }
 
-/** These values replace the estimate. */
+/** Values given by the user, which override the estimate. */
 export interface Given {
   readonly requests?: number | null | undefined;
   readonly thinkMs?: number | null | undefined;
@@ -21,7 +21,7 @@ const ONE_REQUEST: Average = { requests: 1, roundTrips: 1, thinkMs: 0 };
 /** A plan's `count: { min, max }` is parsed to this expression. */
 const RANDOM_COUNT = /^randomInt\((\d+), ?(\d+)\)$/;
 
-/** A scenario that runs the user's code has no steps. */
+/** A scenario that runs the user's code has no steps to count, so it is assumed to send one request. */
 export function averageOf({ flow }: Scenario, latencyMs: number, given: Given): Average {
   const own = flow.length === 0 ? ONE_REQUEST : ofFlow(flow, latencyMs);
   const requests = given.requests ?? own.requests;
@@ -65,7 +65,7 @@ function ofStep(step: Step, latencyMs: number): Average {
 
 type Part = readonly [factor: number, Average];
 
-/** The weights of user classes divide the VUs, so a class with short iterations has more than its share of those. */
+/** Converts each user class's share of the VUs to its share of the iterations, which is larger for faster classes. */
 function byIterations(classes: readonly Part[], latencyMs: number): Part[] {
   const rates = classes.map(([share, average]) => share / Math.max(durationMsOf(average, latencyMs), latencyMs));
   const total = rates.reduce((sum, rate) => sum + rate, 0);
@@ -82,7 +82,7 @@ function weighted(parts: readonly Part[]): Average {
   return { requests: sum("requests"), roundTrips: sum("roundTrips"), thinkMs: sum("thinkMs") };
 }
 
-/** Returns a sentence for everything about the iterations that the plan does not show. */
+/** Returns one sentence for each assumption that the estimate had to make about the iterations. */
 export function iterationAssumptionsOf(plan: Plan, { requests = null, thinkMs = null }: Given): string[] {
   const remedy = "loadswarm debug shows an iteration, and --requests-per-iteration sets the number";
   if (plan.scenarios.some(({ flow }) => flow.length === 0)) {

@@ -7,7 +7,7 @@ import { CLASSIC_SERIES } from "../../metrics/histograms/classic.ts";
 import type { HistogramMode } from "../../outputs/remote-write/series-table.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 
-/** These are the agents' options. One that is absent has its default. */
+/** The agents' push options. A missing option has its default value. */
 export interface PushSettings {
   readonly intervalMs?: number | undefined;
   readonly histograms?: HistogramMode | undefined;
@@ -30,13 +30,13 @@ export interface Pushes {
 }
 
 const USUAL_TEST = { steps: 20, scenarios: 3 };
-/** `npm run bench -- dashboards` prints what real agents push, for comparison with these counts. */
+/** Series that an agent pushes. To compare with real agents, run `npm run bench -- dashboards`. */
 const AGENT = { numbers: 70, histograms: 3 };
 const SCENARIO = { numbers: 7, histograms: 7 };
 const WORKER_SERIES = 2;
-/** A step has a count and a check, and further series once it fails, which a quarter of the steps are assumed to do. */
+/** Series per step: a request count, a check, and more if the step fails. A quarter of the steps are assumed to fail. */
 const STEP = { numbers: 2.5, histograms: 1.25 };
-/** Without names, the counts and the durations of a scenario's steps take as many series as this many steps. */
+/** When request names are omitted, all steps of a scenario together take as many series as this many named steps. */
 const UNNAMED_STEPS = 1.6;
 /** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;
@@ -56,7 +56,7 @@ export function pushesOf(swarm: PushingSwarm): Pushes {
   const unnamed = UNNAMED_STEPS * test.scenarios;
   const steps = isLean(swarm) ? Math.min(unnamed, test.steps) : test.steps;
   const numbers = AGENT.numbers + WORKER_SERIES * workers + SCENARIO.numbers * test.scenarios + STEP.numbers * steps;
-  // Lean detail combines the phases of all scenarios, except for the wait for the response.
+  // With lean detail, all scenarios share the histograms of the request phases, except that of the waiting time.
   const ofScenarios = isLean(swarm) ? SCENARIO.histograms + 2 * test.scenarios : SCENARIO.histograms * test.scenarios;
   const histograms = AGENT.histograms + ofScenarios + STEP.histograms * (isClassic ? unnamed : steps);
   const seriesPerAgent = Math.min(MAX_SERIES, Math.round(numbers + histograms * (isClassic ? CLASSIC_SERIES : 1)));
@@ -71,7 +71,7 @@ export function pushesOf(swarm: PushingSwarm): Pushes {
   };
 }
 
-/** Says what the swarm pushes, which default quotas that exceeds, and which options lower it. */
+/** Describes how much the swarm pushes, which receivers' default quotas it exceeds, and which options reduce it. */
 export function pushesSentence(swarm: PushingSwarm): string {
   const { agents, test, intervalMs = REMOTE_WRITE_DEFAULTS.intervalMs } = swarm;
   const { series, samplesPerMinute } = pushesOf(swarm);

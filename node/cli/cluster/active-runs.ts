@@ -8,13 +8,13 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import type { KubeObject } from "./objects.ts";
 
-/** A stopped run still finishes its iterations and runs its teardown. A longer wait would only delay a forced removal. */
+/** How long to wait for a stopped run to finish its iterations and teardown. Longer would delay a forced removal. */
 const END_WITHIN_MS = 100_000;
 const POLL_MS = 500;
-/** A command that follows a run asks for its summary every one to five seconds. */
+/** Time for commands that follow a run to fetch its final summary. They poll every one to five seconds. */
 const FOLLOWER_MS = 5000;
 
-/** `own` are the objects that `up` has made. @throws LoadswarmError if no agent responds */
+/** `own` holds the Kubernetes objects that `up` created. @throws LoadswarmError if no agent responds */
 export async function activeRuns(client: FailoverClient, own: readonly KubeObject[]): Promise<RunEntry[]> {
   const pods = own.filter(({ kind }) => kind === "Pod").map((pod) => agentPodOf(pod as unknown as PodObject));
   if (!pods.some(({ whyNotReady }) => whyNotReady === null)) return [];
@@ -26,7 +26,7 @@ export async function activeRuns(client: FailoverClient, own: readonly KubeObjec
   return runs.filter(({ state }) => state === "scheduled" || state === "running");
 }
 
-/** Resolves when the commands that follow the runs have had time to fetch the final summaries. @throws LoadswarmError */
+/** Stops the runs, and waits until commands that follow them can have fetched the summaries. @throws LoadswarmError */
 export async function stopRuns(client: FailoverClient, runs: readonly RunEntry[], signal: AbortSignal): Promise<void> {
   const caller = (request: Call) => client.call(request);
   await caller({ method: "POST", path: "/api/v1/stop" });

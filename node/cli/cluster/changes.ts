@@ -7,7 +7,7 @@ import { imageOf, programsOf, type Settings } from "./settings.ts";
 
 const listed = (items: readonly string[]): string => items.join(",");
 
-/** Each function returns a setting as its flag takes it. */
+/** For each flag of `up`, a function that formats the current setting as the value of that flag. */
 const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
   image: imageOf,
   agents: ({ replicas }) => String(replicas),
@@ -37,7 +37,7 @@ const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
 export interface Change {
   readonly before: Settings;
   readonly after: Settings;
-  /** These are the objects that `up` has made, with their pods. */
+  /** The objects that `up` created earlier, including their pods. */
   readonly own: readonly KubeObject[];
   readonly wanted: readonly KubeObject[];
 }
@@ -76,6 +76,6 @@ function replacesPods({ before, after, own, wanted }: Change): boolean {
   const checksumOf = (object?: KubeObject) => object?.["spec"]?.template?.metadata.annotations[CHECKSUM];
   const differs = (object: KubeObject) =>
     checksumOf(object) !== checksumOf(own.find((each) => nameOf(each) === nameOf(object)));
-  // `kubectl set image` leaves the checksum as it is.
+  // Compare the images too, because `kubectl set image` does not change the checksum.
   return imageOf(before) !== imageOf(after) || wanted.some(differs);
 }

@@ -1,4 +1,4 @@
-// Checks the claim of `up --history-claim`, because pods wait for ever for one that does not exist.
+// Checks that the PersistentVolumeClaim of `up --history-claim` exists, because pods would wait forever for it.
 
 import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";

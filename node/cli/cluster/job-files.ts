@@ -10,10 +10,10 @@ import type { Environment } from "../../loader/source.ts";
 import { programsIn } from "../../tools/flags.ts";
 import { errorOf } from "../source/load-source.ts";
 
-/** The API server refuses a ConfigMap whose values are larger together. */
+/** The API server refuses a ConfigMap whose values add up to more than this. */
 const MAX_CONFIG_MAP_BYTES = 2 ** 20;
 
-/** All paths have slashes, and start at the folder that holds the files and the working directory. */
+/** All paths use forward slashes and are relative to the common parent of the files and the working directory. */
 export interface JobFiles {
   readonly contents: ReadonlyMap<string, Buffer>;
   readonly cwd: string;
@@ -22,14 +22,14 @@ export interface JobFiles {
 const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
 const withSlashes = (path: string): string => path.replaceAll(sep, "/");
 
-/** Turns the absolute path of a file into one that also holds in the pod, and leaves any other text alone. */
+/** Makes the absolute path of a file relative, so that it also works in the pod. Other text is returned unchanged. */
 export function portable(text: string): string {
   return isAbsolute(text) && isFile(text) ? withSlashes(relative(".", text)) : text;
 }
 
 /** @throws LoadswarmError PLAN_TOO_LARGE */
 export function filesOf(source: string, { files }: Loaded): JobFiles {
-  // The files of an archive or of a download are gone by now, and the Job makes them again.
+  // Files that were unpacked or downloaded have been deleted by now. Skip them, since the Job recreates them.
   const read = [source, ...files].map((file) => resolve(file));
   const paths = [...new Set([...read, ...read.flatMap(packageFilesOf)])].filter(isFile).sort();
   const sizes = paths
@@ -47,13 +47,13 @@ export function filesOf(source: string, { files }: Loaded): JobFiles {
   return { contents: new Map(paths.map((path) => [inRoot(path), readFileSync(path)])), cwd: inRoot(".") };
 }
 
-/** An import from node_modules is found through these files, which are no part of the compiled test. */
+/** Returns the package.json files needed to resolve an import from node_modules. The compiler does not list them. */
 function packageFilesOf(path: string): string[] {
   const folder = dirname(path);
   return folder.split(sep).includes("node_modules") ? [join(folder, "package.json"), ...packageFilesOf(folder)] : [];
 }
 
-/** A mistake that shows here would otherwise show only in the Job's log. @throws LoadswarmError PLAN_UNREADABLE */
+/** Loads the test from a copy of `files`, to find errors before the Job runs. @throws LoadswarmError PLAN_UNREADABLE */
 export async function checkCopy(
   source: string,
   values: SourceValues,

@@ -20,10 +20,10 @@ export interface Job {
   readonly name: string;
   readonly namespace: string;
   readonly image: string;
-  /** These are the user and group ids of the agents' pods, or null for those of the manifests. */
+  /** The user and group ids of the agents' pods, or null to use the ids in the manifests. */
   readonly userIds: Fields | null;
   readonly schedule: string | null;
-  /** Without one, the schedule is in the time zone of the control plane. */
+  /** Null means the time zone of the Kubernetes control plane. */
   readonly timeZone: string | null;
   readonly secrets: readonly string[];
   /** These are the user's arguments for `publish`. */
@@ -33,11 +33,11 @@ export interface Job {
 
 const TEST = "/test";
 const OPERATOR = "/etc/loadswarm/operator";
-/** The pod gets each variable of a Secret a second time under this prefix, by which `publish` tells it from its own. */
+/** The pod also gets each Secret's variables with this prefix, so that `publish` knows which to pass to the test. */
 const ENV_PREFIX = "TEST_VARIABLE_";
 /** A process that was killed exits with this code. */
 const KILLED = 137;
-/** A run that cannot start within this time is skipped. Without a limit, it would send its load at any later hour. */
+/** A CronJob skips a run that cannot start within this time. Otherwise the load could start hours late. */
 const STARTING_DEADLINE_SECONDS = 120;
 
 export function jobObjects(job: Job): KubeObject[] {
@@ -57,14 +57,14 @@ export function jobObjects(job: Job): KubeObject[] {
     ...(binaryData.length > 0 && { binaryData: Object.fromEntries(binaryData) }),
   };
   const annotations = {
-    // A Job cannot be changed, so other files must not pass for the same Job.
+    // Jobs are immutable. With this checksum, applying changed files is an error instead of being ignored.
     [CHECKSUM]: checksumOf(configMap),
     // An eviction would stop the run.
     "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
     "karpenter.sh/do-not-disrupt": "true",
   };
   const spec = {
-    // Only a pod that was killed or reached no agent is replaced. The new one has the same key, and follows the same run.
+    // Retry only if the pod was killed or reached no agent. The new pod has the same --key, so it follows the same run.
     backoffLimit: 3,
     podFailurePolicy: {
       rules: [
@@ -87,7 +87,7 @@ export function jobObjects(job: Job): KubeObject[] {
   return [...(entries.length > 0 ? [configMap] : []), { apiVersion: "batch/v1", ...workload }];
 }
 
-/** A key has no slashes and few other characters. Its number keeps it apart from that of a similar path. */
+/** Builds a valid ConfigMap key from a path. The index keeps the keys of files with similar names unique. */
 function keyOf(path: string, index: number): string {
   return `${index + 1}-${posix
     .basename(path)
@@ -95,7 +95,7 @@ function keyOf(path: string, index: number): string {
     .slice(-200)}`;
 }
 
-/** YAML parsers differ on control characters, other line ends and leading space, so such files travel in base64. */
+/** Other files are stored as base64, because YAML parsers differ on control characters, line ends and indentation. */
 function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/^\s|[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }
@@ -114,7 +114,7 @@ function podOf(
     command: ["loadswarm"],
     args: [
       "publish",
-      // Kubernetes would replace $(NAME) in the user's text.
+      // Escape `$`, or Kubernetes would expand $(NAME) in the user's arguments.
       ...args.map((arg) => arg.replaceAll(/\$(?=[$(])/g, "$$$$")),
       `--to=http://${API_SERVICE}:7480`,
       `--token-file=${OPERATOR}/token`,
@@ -143,7 +143,7 @@ function podOf(
       { name: "tmp", mountPath: "/tmp" },
       // A script's handleSummary() may write here.
       { name: "work", mountPath: workingDir },
-      // A whole ConfigMap would be mounted as symbolic links into one folder.
+      // Mount each file separately. Mounting the whole ConfigMap would create symbolic links into one folder.
       ...entries.map(({ path, key }) => ({
         name: "test",
         mountPath: posix.join(TEST, path),
@@ -157,7 +157,7 @@ function podOf(
     serviceAccountName: agents.serviceAccountName,
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // As process 1, the command would ignore a SIGTERM while it loads the test, and then start the run of a deleted Job.
+    // Keeps the command from being PID 1, which would ignore a SIGTERM during loading and then run a deleted Job.
     shareProcessNamespace: true,
     securityContext: userIds === null ? securityContext : { ...withoutUserIds(securityContext), ...userIds },
     containers: [container],

@@ -19,7 +19,7 @@ export interface Keys {
   readonly operator: string;
 }
 
-/** All sites of a swarm have these keys, which are in base64 as in a Secret. Each site has a token of its own. */
+/** Keys that all sites of a swarm share, in base64 as in a Secret. The API token is not shared. */
 export interface SharedKeys {
   readonly swarm: string;
   readonly operator: string;
@@ -53,7 +53,7 @@ export function secretIn(objects: readonly KubeObject[], name: string): KubeObje
 export function keysBeside(existing: readonly KubeObject[], shared?: SharedKeys): Keys {
   const found = (name: string) => secretIn(existing, name);
   const encoded = (text: string): string => Buffer.from(text).toString("base64");
-  // Jobs read the token beside the operator's key, and agents from a Secret of their own.
+  // The token is stored twice: in the operator's Secret for Jobs, and in the `TOKENS` Secret for agents.
   const token =
     found(TOKENS)?.["data"]?.tokens ??
     found(OPERATOR_SECRET)?.["data"]?.token ??

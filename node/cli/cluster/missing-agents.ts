@@ -6,7 +6,7 @@ import { isDown, isSelected, readNodes, taintAgainst } from "./nodes.ts";
 import { type KubeObject, nameOf } from "./objects.ts";
 import { type Observed, problemOfPod } from "./pod-problems.ts";
 
-/** More would push the result off the screen. Reasons that quote a pod's name differ for each pod. */
+/** Limits the output to a screenful. There can be one reason per pod, because some reasons contain the pod's name. */
 const MAX_REASONS = 10;
 const MAX_NAMES = 20;
 
@@ -41,7 +41,7 @@ function firstOf(texts: readonly string[], max: number): string[] {
   return texts.length > max ? [...texts.slice(0, max), `and ${texts.length - max} more`] : [...texts];
 }
 
-/** A DaemonSet's pod names its node in an affinity until it is scheduled. */
+/** Returns the pod's node. Until a DaemonSet's pod is scheduled, the node's name is only in its node affinity. */
 function nodeOf({ spec }: KubeObject): string | undefined {
   const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   return spec.nodeName ?? terms?.[0]?.matchFields?.[0]?.values[0];

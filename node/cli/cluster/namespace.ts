@@ -5,7 +5,7 @@ import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { isMadeByUp, type KubeObject, nameOf } from "./objects.ts";
 
-/** `up` makes objects of these resources. Each has its API group after the first dot. */
+/** The resource types that `up` creates. The text after the first dot is the API group. */
 export const RESOURCES = [
   "serviceaccounts",
   "configmaps",
@@ -17,7 +17,7 @@ export const RESOURCES = [
   "poddisruptionbudgets.policy",
 ];
 
-/** Kubernetes puts these into every namespace. */
+/** Objects that Kubernetes creates in every namespace. */
 const OF_KUBERNETES = new Set(["serviceaccount/default", "configmap/kube-root-ca.crt"]);
 
 export type Right = readonly [verb: string, resource: string];
@@ -26,7 +26,7 @@ export async function list(kubectl: Kubectl, resources: readonly string[], ...fl
   return (await kubectl.get<{ items: KubeObject[] }>(resources.join(","), ...flags)).items;
 }
 
-/** Resolves to null if the namespace does not exist. One that the user may not read is taken to be somebody else's. */
+/** Resolves to null if the namespace does not exist. An unreadable namespace is treated as not created by `up`. */
 export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null> {
   const name = kubectl.place.namespace;
   try {
@@ -68,7 +68,7 @@ export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): P
   );
 }
 
-/** Objects go through a file descriptor, because an argument list or a named file would show their keys to others. */
+/** Passes the objects to kubectl by file descriptor, because arguments or a file would expose keys to other users. */
 export async function send(kubectl: Kubectl, args: readonly string[], items: readonly object[]): Promise<string> {
   try {
     return await kubectl.run(args, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
@@ -79,7 +79,7 @@ export async function send(kubectl: Kubectl, args: readonly string[], items: rea
   }
 }
 
-/** Lists all that the deletion of the namespace would take from others. An object with an owner goes with that. */
+/** Lists the objects in the namespace that `up` did not create. Objects that another object owns are left out. */
 export async function objectsOfOthers(kubectl: Kubectl): Promise<KubeObject[]> {
   const names = await kubectl.run(["api-resources", "--namespaced", "--verbs=list,delete", "--output=name"]);
   const resources = names.split(/\s+/).filter((name) => name !== "" && !/^events(\.events\.k8s\.io)?$/.test(name));

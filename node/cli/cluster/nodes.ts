@@ -7,7 +7,7 @@ import { conditionOf, type Fields, type KubeObject } from "./objects.ts";
 /** Kubernetes lets every DaemonSet tolerate the taints that it sets itself for a cordon or for pressure. */
 const TOLERATED_BY_DAEMON_SETS = /^node\.kubernetes\.io\/(unschedulable|\w+-pressure)$/;
 
-/** Resolves to no nodes if the user may not list them, as the role admin may not. */
+/** Resolves to an empty list if the user may not list nodes, which is the case for the `admin` role. */
 export function readNodes(kubectl: Kubectl): Promise<KubeObject[]> {
   return list(kubectl, ["nodes"]).catch(() => []);
 }
@@ -20,7 +20,7 @@ export function isSelected({ metadata }: KubeObject, { nodeSelector = {} }: Fiel
   return Object.entries(nodeSelector).every(([key, value]) => metadata.labels?.[key] === value);
 }
 
-/** Returns a taint that keeps the pods of a DaemonSet off the node, as --toleration takes it. */
+/** Returns a taint that keeps the DaemonSet's pods off the node, formatted as a value for --toleration. */
 export function taintAgainst(node: KubeObject, { tolerations = [] }: Fields): string | null {
   const isTolerated = ({ key, value = "", effect }: Fields): boolean =>
     effect === "PreferNoSchedule" ||

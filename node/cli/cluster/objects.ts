@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
 
-/** The API server validates the fields, and tests check ours against its schema. */
+/** Fields of a Kubernetes object. They are untyped because the API server and our schema tests validate them. */
 export type Fields = Record<string, any>;
 
 export interface KubeObject extends Fields {
@@ -16,9 +16,9 @@ export interface KubeObject extends Fields {
 /** The package's folder has the Dockerfile and `k8s/`. */
 export const PACKAGE = fileURLToPath(new URL("../../../", import.meta.url));
 export const MANAGED_BY = "app.kubernetes.io/managed-by";
-/** A pod's template has this annotation, so that it changes with what the pod reads only when it starts. */
+/** Annotation on the pod template that hashes the configuration, so that pods restart when the configuration changes. */
 export const CHECKSUM = "loadswarm.io/checksum";
-/** The pods of Jobs have these labels. Services select agents by the name `loadswarm`, so theirs differs. */
+/** Labels for the pods of Jobs. The name is not `loadswarm`, or the agents' Services would select these pods. */
 export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
 export const API_SERVICE = "loadswarm-api";
 export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
@@ -26,7 +26,7 @@ export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
 /** Kubernetes reads YAML 1.1, in which words such as `on` are not strings. */
 const YAML = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
 
-/** Reads a file of `k8s/`. What it shares through YAML's anchors is copied, so that each part can be changed alone. */
+/** Reads a file in `k8s/`. The JSON round trip copies values shared by YAML anchors, so each can be edited alone. */
 export function manifest(file: string): KubeObject {
   return JSON.parse(JSON.stringify(parse(readFileSync(`${PACKAGE}k8s/${file}`, "utf8"), YAML)));
 }

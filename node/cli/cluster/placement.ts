@@ -5,9 +5,9 @@ import type { Invocation } from "../invocation.ts";
 import type { Fields } from "./objects.ts";
 
 export interface Placement {
-  /** Each is KEY[=VALUE]:EFFECT, as `kubectl taint` writes it. */
+  /** Each entry is KEY[=VALUE]:EFFECT, the syntax of `kubectl taint`. */
   readonly tolerations: readonly string[];
-  /** Each is KEY=VALUE. If there is none, a DaemonSet needs the label of the manifests, and a Deployment none. */
+  /** KEY=VALUE entries. If empty, a DaemonSet uses the selector in the manifests and a Deployment runs on any node. */
   readonly nodeSelector: readonly string[];
 }
 

@@ -7,13 +7,13 @@ import { PROGRAMS } from "../../tools/flags.ts";
 import { isOnLaptop, loadImageText } from "./laptop.ts";
 import { conditionOf, type Fields, type KubeObject, PACKAGE } from "./objects.ts";
 
-/** This is what one poll has found in the namespace. */
+/** The objects that one poll found in the namespace. */
 export interface Observed {
   readonly place: Place;
   readonly workloads: readonly KubeObject[];
-  /** These are the pods that are not ending. */
+  /** The pods that are not terminating. */
   readonly pods: readonly KubeObject[];
-  /** These are those of them that have the current template. */
+  /** The subset of `pods` that were created from the current pod template. */
   readonly current: readonly KubeObject[];
   readonly events: readonly KubeObject[];
 }
@@ -21,23 +21,23 @@ export interface Observed {
 export interface Problem {
   readonly text: string;
   readonly hint: string;
-  /** The wait ends once the problem has lasted this long. It is infinite if waiting may mend the problem. */
+  /** `up` gives up once the problem has lasted this long. Infinity if the problem may go away by itself. */
   readonly limitMs: number;
-  /** The last lines of this pod's log tell more. */
+  /** Name of a crashed pod, whose last log lines are shown to the user. */
   readonly crashedPod?: string;
 }
 
-/** Even a problem that stays must last this long to end the wait, because a registry may fail once and a status may be stale. */
+/** How long a fatal problem must persist before `up` fails. A registry may fail once, and a status may be stale. */
 const LASTING_MS = 10_000;
 /** An autoscaler looks for pods without a node every 10 s, and may wait for more of them before it responds. */
 const AUTOSCALER_MS = 40_000;
 /** The cluster autoscaler and Karpenter record these events for a pod when they add a node for it. */
 const ADDS_NODE = /^(TriggeredScaleUp|Nominated)$/;
 const PULL_FAILED = /^(ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull)$/;
-/** The scheduler's warnings are over once a pod has a node, and every agent fails a probe while it starts. */
+/** Matches all warnings except the scheduler's (outdated once the pod has a node) and failed probes (normal at start). */
 const OF_A_NODE = /^(?!\d+\/\d+ nodes|\w+ probe )/;
 
-/** Returns the problem that matters most. One that at most `tolerated` pods have does not end the wait. */
+/** Returns the most important problem. A problem that affects at most `tolerated` pods does not make `up` fail. */
 export function problemOf(observed: Observed, tolerated: number): Problem | null {
   const ofPods = observed.current.flatMap((pod) => problemOfPod(pod, observed) ?? []);
   const kinds = [...Map.groupBy(ofPods, ({ hint }) => hint).values()].sort((a, b) => b.length - a.length);
@@ -70,7 +70,7 @@ function agentOf({ status }: KubeObject): Fields {
   return status?.containerStatuses?.find(({ name }: Fields) => name === "agent") ?? {};
 }
 
-/** A pod that the API server refuses never exists. A Deployment has a condition for that, and a DaemonSet an event. */
+/** Finds pods that the API server refused to create. A Deployment reports that in a condition, a DaemonSet in an event. */
 function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
   const { desiredNumberScheduled: desired, currentNumberScheduled: current } = workload["status"] ?? {};
   if (desired === 0) {
@@ -119,7 +119,7 @@ function ofImage(pod: KubeObject, observed: Observed): Problem | null {
     const hint = "Other nodes have pulled it, so the registry may limit the rate. The kubelet tries again.";
     return { text, hint, limitMs: Infinity };
   }
-  // A registry that limits the rate fails some pods while the others are still pulling.
+  // Give up only if most waiting pods fail, because a rate-limiting registry fails some while others are still pulling.
   const waiting = current.filter((other) => agentOf(other)["state"]?.waiting);
   const failing = waiting.filter((other) => PULL_FAILED.test(agentOf(other)["state"].waiting.reason));
   return { text, hint: buildHint(place, image), limitMs: failing.length > waiting.length / 2 ? LASTING_MS : Infinity };
@@ -149,7 +149,7 @@ function ofContainer(pod: KubeObject, observed: Observed): Problem | null {
     const text = `the agents exit with code ${ended.exitCode}${ended.message ? `: ${ended.message}` : ""}`;
     return { text, hint, limitMs: LASTING_MS, crashedPod: pod.metadata.name };
   }
-  // Volumes and networks often fail once while a node is busy.
+  // Keep waiting on other errors, because volume and network setup often fail once on a busy node.
   const reason = state?.waiting ? (state.waiting.message ?? lastWarning(pod, observed, OF_A_NODE)) : undefined;
   if (reason === undefined) return null;
   return { text: `a node cannot start a pod: ${reason}`, hint: "Ask the cluster's administrator.", limitMs: Infinity };

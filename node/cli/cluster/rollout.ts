@@ -15,14 +15,14 @@ import { CHECKSUM, type KubeObject, MANAGED_BY } from "./objects.ts";
 import { isScalingUp, type Observed, type Problem, problemOf } from "./pod-problems.ts";
 import type { Site } from "./sites.ts";
 
-/** One agent in this many may be missing. With more, Kubernetes would not finish a rolling update either. */
+/** Up to a tenth of the agents may be missing. With more missing, Kubernetes would not finish a rolling update either. */
 const MISSING_ONE_IN = 10;
 /**
- * The last few agents are given up after this long without progress. It covers the kubelet's first retry of a pull and
- * the readiness probe of a pod that has started. The agents still join when their pods come up.
+ * `up` stops waiting for the last few agents after this long without progress. That covers the kubelet's first retry of
+ * a pull and the readiness probe of a started pod. Those agents still join when their pods come up.
  */
 const STRAGGLER_MS = 30_000;
-/** Every pod has these events, which explain nothing. */
+/** Filters out the routine events that every pod has. */
 const EVENT_FILTER = [
   "Scheduled",
   "Pulling",
@@ -49,7 +49,7 @@ export interface Waiting {
 export interface Formed {
   /** These pods have joined the swarm. */
   readonly pods: readonly KubeObject[];
-  /** This counts the members at other sites. */
+  /** The number of members at other sites. */
   readonly others: number;
 }
 
@@ -58,7 +58,7 @@ interface State {
   readonly problem: Problem | null;
   /** This is set when the swarm lacks at most a few agents. */
   readonly formed?: Formed;
-  /** The swarm is accepted after this long without progress. */
+  /** `formed` is accepted as the result after this long without progress. */
   readonly acceptAfterMs?: number;
   readonly observed?: Observed;
 }
@@ -78,7 +78,7 @@ export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
 /** `missing` has a line for each reason why nodes have no agent. @throws LoadswarmError UNREACHABLE */
 export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readonly missing: readonly string[] }> {
   const { kubectl, timeoutMs, say, signal } = waiting;
-  /** This has when each state of progress and each kind of problem was first seen. Pods that fail in turn add nothing. */
+  /** When each progress message and each kind of problem was first seen. A repeated one does not count as progress. */
   const seenAtMs = new Map<string, number>();
   let progress = "";
   for (;;) {
@@ -93,7 +93,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readon
     const stalledMs = nowMs - Math.max(...seenAtMs.values());
     if (formed !== undefined && stalledMs >= Math.min(timeoutMs, acceptAfterMs)) {
       const missing = await missingAgents(kubectl, observed!, formed.pods);
-      // A pod that a quota refuses has neither a name nor a node.
+      // `missing` cannot list a pod that a quota refused, since it has no name or node, so report the problem instead.
       return { ...formed, missing: missing.length === 0 && problem !== null ? [problem.text] : missing };
     }
     if (observed !== undefined && state.progress !== progress) say((progress = state.progress));
@@ -144,14 +144,14 @@ async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
   return { ...state, problem, acceptAfterMs: isScalingUp(observed) ? Infinity : STRAGGLER_MS, observed };
 }
 
-/** A rolling update begins with only a tenth of the pods, so a problem of all new pods must not pass for a few. */
+/** Lowers `tolerated` while no new pod is ready. A rolling update starts with a tenth of the pods, and all may fail. */
 function toleratedOf({ current }: Observed, ready: readonly KubeObject[], tolerated: number): number {
   return ready.length === 0 ? Math.min(tolerated, Math.floor(current.length / 2)) : tolerated;
 }
 
 /**
- * Asks the swarm which of the ready `pods` are its members, of which `tolerated` may be missing. `all` includes the pods
- * that are ending, which must not pass for agents of another site.
+ * Asks the swarm which of the ready `pods` are members. Up to `tolerated` of them may be missing. `all` also includes
+ * terminating pods, so that they are not mistaken for agents of another site.
  */
 export async function membershipOf(
   client: FailoverClient,
@@ -171,7 +171,7 @@ export async function membershipOf(
     const text = `the agents have met no others at ${site.join.join(", ")}`;
     return { progress, problem: { text, hint, limitMs: Infinity } };
   }
-  // Further members of a closed swarm are still leaving, or run on a node whose kubelet is down.
+  // In a single-site swarm, extra members are old pods that are still leaving or whose node's kubelet is down.
   const isComplete = joined.length === pods.length && (site.mesh !== "closed" || members.length === joined.length);
   return { progress, problem: null, formed: { pods: joined, others }, acceptAfterMs: isComplete ? 0 : STRAGGLER_MS };
 }

@@ -22,7 +22,7 @@ export function checkSchedule(schedule: string): void {
 /** @throws LoadswarmError USAGE */
 export function checkTimeZone(zone: string): void {
   const known = knownZone(zone);
-  // Node also takes offsets, abbreviations and any case of letters, and Kubernetes does not.
+  // Node.js also accepts offsets, abbreviations and any letter case, but Kubernetes does not.
   const isMisspelt = known !== zone && known?.toLowerCase() === zone.toLowerCase();
   if (known !== null && !isMisspelt && /^(UTC|[A-Z]\w+(\/[A-Z][\w+-]*){1,2})$/.test(zone)) return;
   const hint = isMisspelt ? `Write it as ${known}.` : "Give a name of the tz database, such as Europe/Berlin or UTC.";

@@ -1,4 +1,4 @@
-// Works out the settings of a swarm from the flags of `up` and from those that it was given before.
+// Computes a swarm's settings from the flags of `up` and the settings that an earlier `up` stored.
 
 import { checkAllowEntry } from "../../agent/config/config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
@@ -20,23 +20,23 @@ import { manifest } from "./objects.ts";
 import { givenPlacement, type Placement } from "./placement.ts";
 import { givenSite, type Site } from "./sites.ts";
 
-/** The cluster keeps these as JSON, so a field may only be added. */
+/** The settings are stored in the cluster as JSON, so fields may be added but not renamed or removed. */
 export interface Settings extends Site, Placement, PushSettings {
   /** Null means this version's image, from the repository that the chart names. */
   readonly image: string | null;
   readonly isDaemonSet: boolean;
-  /** This is the size of the Deployment, which stands beside the DaemonSet if there is one. */
+  /** The size of the Deployment. If `isDaemonSet` is true, the Deployment runs in addition to the DaemonSet. */
   readonly replicas: number;
   readonly millicores: number;
   readonly memoryMiB: number;
   readonly allowTargets: readonly string[];
   readonly remoteWriteUrl: string;
-  /** The image has the program of a tool if its field is true, such as `hasLocust`. */
+  /** Flags such as `hasLocust`, which say whether the image includes that tool. */
   readonly [field: `has${string}`]: boolean | undefined;
   readonly pullSecret: string;
   /** If this is empty, each pod keeps the history in a volume of its own. */
   readonly historyClaim: string;
-  /** The pods then name no user, and the cluster chooses one. */
+  /** True if the cluster assigns user ids, as OpenShift does. The pods then specify none. */
   readonly assignsUserIds: boolean;
 }
 
@@ -59,7 +59,7 @@ export const DEFAULTS: Settings = {
   meshFrom: [],
 };
 
-/** An idle agent takes half of this. */
+/** The lowest --memory that is accepted. An idle agent uses half of it. */
 const MIN_MEMORY_MIB = 256;
 /** No larger swarm has been simulated, so a larger number is most likely mistyped. */
 const MAX_AGENTS = 10_000;
@@ -137,8 +137,8 @@ export function programsOf(settings: Settings): Program[] {
 }
 
 /**
- * A release writes the repositories to which it has pushed its images into the chart's values.
- * @throws LoadswarmError USAGE if none of those images has all programs
+ * The default image's repository comes from the chart's values, where the release process writes it.
+ * @throws LoadswarmError USAGE if no released image has all requested tools
  */
 export function imageOf(settings: Settings): string {
   if (settings.image !== null) return settings.image;

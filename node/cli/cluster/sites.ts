@@ -11,9 +11,9 @@ const MODES = ["closed", "pod", "node", "outbound"] as const;
 const MODES_HINT =
   "Give --mesh pod or node if other sites reach the addresses of this cluster's pods or nodes, and otherwise outbound.";
 const MESH_PORT = 7400;
-/** An agent does not start with a longer zone. */
+/** An agent refuses to start if its zone name is longer. */
 const MAX_ZONE_LENGTH = 100;
-/** More addresses would not speed up a join, and fewer might all be gone. */
+/** How many addresses to offer for --join. More would not speed up a join, and fewer might all become stale. */
 const JOIN_ADDRESSES = 3;
 export const MESH_POLICY = "networkpolicy/loadswarm-mesh";
 
@@ -75,7 +75,7 @@ export function meshPolicies(site: Site): KubeObject[] {
   return [policy];
 }
 
-/** Returns the agent's container as the site needs it. */
+/** Returns the agent's container with the zone, advertised address and host port that `Site` asks for. */
 export function atSite(agent: Fields, { zone, mesh }: Site): Fields {
   const advertise = (value: string) => ({ name: "LOADSWARM_ADVERTISE", value });
   const hostIp = { name: "HOST_IP", valueFrom: { fieldRef: { fieldPath: "status.hostIP" } } };
@@ -85,7 +85,7 @@ export function atSite(agent: Fields, { zone, mesh }: Site): Fields {
     node: [hostIp, advertise(`[$(HOST_IP)]:${MESH_PORT}`)],
     outbound: [advertise("none")],
   }[mesh];
-  // The node's zone would override the one in the ConfigMap.
+  // With --zone, drop the variable that holds the node's zone, because it would override the zone in the ConfigMap.
   const kept = agent["env"].filter(({ name }: Fields) => zone === "" || name !== "LOADSWARM_ZONE");
   const ports = agent["ports"].map((port: Fields) =>
     mesh === "node" && port["name"] === "mesh" ? { ...port, hostPort: MESH_PORT } : port,

@@ -1,4 +1,4 @@
-// Makes the objects of `up` from the manifests: an overlay with the components `api` and `allow-scripts`.
+// Builds the Kubernetes objects for `up` from a Kustomize overlay plus the components `api` and `allow-scripts`.
 
 import {
   API_SERVICE,
@@ -19,14 +19,14 @@ import { atSite, meshPolicies } from "./sites.ts";
 export const SETTINGS = "loadswarm.io/settings";
 const TOKEN_FILE = "/etc/loadswarm/api-tokens/tokens";
 
-/** Puts an object into the namespace, with the label by which `up` and `down` know their own. */
+/** Sets an object's namespace, and adds the label by which `up` and `down` recognise the objects that they manage. */
 export function marked(object: KubeObject, namespace: string): KubeObject {
   const labels = { ...object.metadata.labels, [MANAGED_BY]: "loadswarm" };
   const place = object.kind === "Namespace" ? { name: namespace } : { namespace };
   return { ...object, metadata: { ...object.metadata, ...place, labels } };
 }
 
-/** Returns all but the Namespace and the Secrets. The policies come before the pods that they protect. */
+/** Returns all objects except the Namespace and the Secrets. Network policies come before the pods they protect. */
 export function swarmObjects(namespace: string, settings: Settings, operator: string): KubeObject[] {
   const config = configOf(settings, operator);
   const apiPolicy = manifest("components/api/network-policy.yaml");
@@ -36,7 +36,7 @@ export function swarmObjects(namespace: string, settings: Settings, operator: st
     : ["deployment/deployment.yaml", "deployment/budget.yaml"];
   const overlay = files.map((file) => manifest(`overlays/${file}`));
   return [
-    // The pods of Jobs get the pull secret from this account.
+    // The pods of Jobs inherit the image pull secret from this service account.
     { ...manifest("base/service-account.yaml"), ...pullSecretsOf(settings) },
     config,
     manifest("base/network-policy-ipv6.yaml"),
@@ -87,7 +87,7 @@ function withAgents(workload: KubeObject, settings: Settings, config: KubeObject
     Math.ceil(millicores / 1000),
     memoryMiB % 1024 === 0 ? `${memoryMiB / 1024}Gi` : `${memoryMiB}Mi`,
   ];
-  // A limit below a whole core would throttle a load thread in the middle of its requests.
+  // Round the CPU limit up to whole cores, because a fractional limit would throttle a load thread mid-request.
   const resources = {
     requests: { cpu: millicores % 1000 === 0 ? String(cores) : `${millicores}m`, memory },
     limits: { cpu: String(cores), memory },

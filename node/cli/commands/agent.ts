@@ -22,7 +22,7 @@ import { warn } from "../warnings.ts";
  */
 const CRASH_LEAVE_TIMEOUT_MS = 10_000;
 
-/** A run takes 10 to 200 kB, so usually the limit on their number applies first. */
+/** A stored run takes 10 to 200 kB, so --history-runs is usually reached before this size limit. */
 const DEFAULT_HISTORY_BYTES = 256 * 1024 * 1024;
 
 /** Runs the agent. The first signal starts a graceful leave, and a second one exits immediately. */
@@ -108,7 +108,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
   };
 }
 
-/** An agent without a history writes only to a directory that the user has named. */
+/** With --history-runs 0, the agent gets a state directory only if --state-dir is given. */
 function storageOf(values: Invocation<"agent">["values"], io: Io): Pick<AgentConfig, "history" | "stateDir"> {
   const maxRuns = values["history-runs"];
   const chosen = values["state-dir"] || (maxRuns === 0 ? null : usualStateDir(io));
@@ -138,7 +138,7 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
   const own = { target, env, zones, ...programsIn(values), "target-url": defaultTarget, "min-agents": minAgents };
   const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, "agent");
   checkPlanAtStart(loaded);
-  // The run starts as soon as minAgents have joined, and they are usually started with the same options.
+  // Estimate the swarm's threads: the run starts with `minAgents` agents, which usually have this agent's options.
   warnAboutVus(loaded.plan, loaded.plan.start.minAgents * (values.workers ?? usableCores()), io);
   return loaded;
 }

@@ -33,11 +33,11 @@ import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 
 const POLL_MS = 500;
-/** After a step that passed, the target has no backlog to work off, so this pause is enough. */
+/** The longest pause after a step that passed. It can be short, because the target has no backlog to clear. */
 const MAX_PAUSE_AFTER_PASS_MS = 1000;
-/** A step in which agents with spare capacity missed load is repeated this often before the search gives up. */
+/** How many times to repeat a step that missed its rate although the agents had spare capacity. */
 const MAX_REPEATS = 4;
-/** A step with one of these exit codes says something about the rate. Any other ends the search. */
+/** Exit codes with which a step counts as passed or failed. Any other exit code ends the search. */
 const JUDGED: readonly number[] = [EXIT.pass, EXIT.thresholdsFailed, EXIT.rateNotMet];
 
 type Start = (document: string) => Promise<RunSource>;
@@ -148,7 +148,7 @@ async function search(
         warn(`giving up, because the step at ${level} missed load ${repeats + 1} times; ${cause}`, io);
         return EXIT.rateNotMet;
       }
-      // In a very short step one stall looks like saturation, so the generator gets the blame only the second time.
+      // In a very short step, a single stall looks like saturation. So repeat the first step that blames the generator.
       const isFirstBlame = step.limitedBy === "generator" && !wasSaturated;
       wasSaturated ||= isFirstBlame;
       repeats = disturbance !== null || isFirstBlame ? Math.min(MAX_REPEATS, repeats + 1) : 0;

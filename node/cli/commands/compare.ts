@@ -24,7 +24,7 @@ import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
-/** The table has this many rows: the five of the whole run, and the steps that changed most. */
+/** The most rows in the table: five for the run as a whole, and the rest for the steps that changed most. */
 const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
@@ -52,7 +52,7 @@ export async function command({ values, positionals, io }: Invocation<"compare">
   return code;
 }
 
-/** With a limit, the last run is judged as if the runs before it had been its --baseline. Returns the exit code. */
+/** Prints the trend and returns the exit code. With --max-worse, the earlier runs are the baseline for the last run. */
 function printTrend(summaries: Summary[], trend: RunTrend, maxWorse: number | null, isJson: boolean, io: Io): number {
   const last = summaries.at(-1)!;
   const baseline = maxWorse === null ? undefined : judge(last, summaries.slice(-1 - LAST_RUNS, -1), maxWorse);
@@ -65,7 +65,7 @@ function printTrend(summaries: Summary[], trend: RunTrend, maxWorse: number | nu
   return last.partial ? EXIT.unreachable : baselineCode({ ...last, baseline });
 }
 
-/** Returns the exit code. */
+/** Prints the comparison of two runs and returns the exit code. */
 function printPair(summaries: Summary[], maxWorse: number | null, isJson: boolean, io: Io): number {
   const [before, after] = summaries as [Summary, Summary];
   if (!isSameLoad(before, after)) warn("the two runs had different loads", io);

@@ -40,7 +40,7 @@ export async function command({ values, positionals, io }: Invocation<"convert">
     io.stdout.write(planText(await convert(file, text, { values, positionals, io }, HINT)));
     return EXIT.pass;
   }
-  // The environment may also come from a variable, which is not meant for this file.
+  // Ignore --environment here, because it may come from a variable that was set for Artillery files.
   const given = ARTILLERY_OPTIONS.find(({ name }) => name !== "environment" && values[name] !== null);
   if (given !== undefined) throw onlyFor(given.name, "an Artillery file");
   const name = plainName(file === "-" ? "" : basename(file, extname(file)), "visit");

@@ -15,7 +15,7 @@ import { allowedTargets } from "../source/allowed-targets.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 
-/** Pauses are skipped, so only an endless loop makes a script take this long. */
+/** `debug` skips sleeps, so only a script with an endless loop reaches this timeout. */
 const SCRIPT_TIMEOUT_MS = 600_000;
 
 export async function command({ values, positionals, io }: Invocation<"debug">): Promise<number> {
@@ -67,7 +67,7 @@ function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readon
   throw usageError(`the plan has no scenario ${unknown}`, hint);
 }
 
-/** Returns the guard that a solo agent would have, so that `debug` allows exactly what `run` does. */
+/** Returns the target policy of a single local agent, so that `debug` allows exactly the targets that `run` does. */
 function guardOf(allowTargets: readonly string[]): GuardPolicy {
   const addresses = { listen: null, api: null, health: null, join: [], joinDns: [] };
   const rest = { name: "", zone: "", node: "", workers: 1, swarmKeyFile: null, logLevel: "silent" };

@@ -64,7 +64,7 @@ async function runDemo(
   const others = await Promise.all(Array.from({ length: demo.AGENTS - 1 }, (_, i) => start(i + 2, [first.listen])));
   const survivor = others[0]!;
   for (const agent of [first, ...others]) print(`${agent.name}  ${agent.apiUrl}`);
-  // The first agent is the one that gets killed.
+  // Show the second agent's console, because the first agent gets killed.
   print(`console  ${others[0]!.apiUrl}/`);
   await Promise.all([first, ...others].map((agent) => untilMembers(agent.apiUrl, demo.AGENTS, JOIN_TIMEOUT_MS)));
   const { run, startsAt } = await call(first.apiUrl, {
@@ -163,8 +163,7 @@ function evaluate(
     if (!held) problems.push(`the rate did not hold (${name})`);
   }
   const { started } = summary.iterations;
-  // Only the target knows about the requests that the killed agent sent after its last report, at most a second
-  // earlier.
+  // The killed agent's last report is up to 1 s old. Requests that it sent after that are counted only by the target.
   const unreported = stats.total_hits - started;
   const bound = Math.ceil((1.1 * demo.RATE_PER_SECOND) / demo.AGENTS);
   const exact = Math.abs(unreported) <= bound;

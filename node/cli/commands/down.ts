@@ -17,9 +17,9 @@ import { pollIntervalMs, swarmClient } from "../cluster/rollout.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
 
-/** A pod has 30 s to end. One that stays much longer is on a node that does not respond. */
+/** A pod gets 30 s to terminate. If it is still there after this time, its node is not responding. */
 const POD_END_MS = 45_000;
-/** The command gives up when no object has gone for this long. */
+/** The command gives up if no object has disappeared for this long. */
 const GONE_WITHIN_MS = 120_000;
 const OWN = `--selector=${MANAGED_BY}=loadswarm`;
 const WORKLOADS = RESOURCES.filter((resource) => resource.endsWith(".apps"));
@@ -55,7 +55,7 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
   return untilInterrupted(io, left, async (signal) => {
     if (values.force) await stopActiveRuns(client, own, io, signal);
     io.stderr.write(`${printable(`removing the swarm from ${place}`)}\n`);
-    // The agents go first, so that none of them is ever without its network policy.
+    // Delete the agents first, so that they never run without their network policy.
     await remove(kubectl, WORKLOADS.join(","), OWN);
     await untilPodsAreGone(kubectl, io, signal);
     await remove(kubectl, RESOURCES.join(","), OWN);
@@ -71,7 +71,7 @@ function remove(kubectl: Kubectl, ...args: string[]): Promise<string> {
   return kubectl.run(["delete", ...args, "--wait=false", "--ignore-not-found"]);
 }
 
-/** Agents that end during a run take its last results with them. */
+/** Stops active runs before the agents are deleted, because the runs' last results would otherwise be lost. */
 async function stopActiveRuns(
   client: FailoverClient,
   own: readonly KubeObject[],
@@ -89,7 +89,7 @@ async function stopActiveRuns(
   }
 }
 
-/** Only its kubelet confirms the end of a pod, so one on a node that is down would stay, and keep the namespace. */
+/** Waits for the pods to go. Force-deletes those on dead nodes, which no kubelet will confirm and which block cleanup. */
 async function untilPodsAreGone(kubectl: Kubectl, io: Io, signal: AbortSignal): Promise<void> {
   const down = new Set((await readNodes(kubectl)).filter(isDown).map(({ metadata }) => metadata.name));
   await untilGone(kubectl, signal, async (stalledMs) => {
@@ -114,7 +114,7 @@ async function whyInUse(kubectl: Kubectl): Promise<string | null> {
   }
 }
 
-/** `find` is told for how long no object has gone. */
+/** Polls `find` until it returns no objects. `stalledMs` is the time since the last object disappeared. */
 async function untilGone(
   { place }: Kubectl,
   signal: AbortSignal,

@@ -28,10 +28,10 @@ type Values = Invocation<"job">["values"];
 const MAX_NAME_LENGTH = 52;
 /** `kubectl apply` without --server-side copies an object into an annotation of at most this size. */
 const MAX_ANNOTATION_BYTES = 256 * 1024;
-/** The Job gets no variable of the user's shell, so the test is loaded here with only those that find programs. */
+/** A Job does not inherit the user's shell, so the test is checked here with only the variables that locate programs. */
 const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
 const FIND_PROGRAMS = new Set<string>(PROGRAMS.flatMap(({ variables }) => variables));
-/** The swarm's own ConfigMaps have these names. */
+/** Matches the names of the swarm's ConfigMaps, which a Job's ConfigMap must not overwrite. */
 const OF_THE_SWARM = /^loadswarm(-plan)?$/;
 const PATH_OPTIONS = new Set(["FILE", "GLOB", "RUN|FILE"]);
 
@@ -106,7 +106,7 @@ function withPortablePaths(values: Values): Values {
   return { ...values, ...Object.fromEntries(paths) };
 }
 
-/** Writes the options that differ from their defaults as flags again. The image has programs of its own. */
+/** Turns non-default options back into flags. Paths such as --python are left out, since the image has its own. */
 function argumentsOf(values: Values): string[] {
   return PUBLISHED_BY_JOB.filter(({ name }) => !(name in programsIn({}))).flatMap(({ name, type, default: usual }) => {
     const value: unknown = values[name];
@@ -125,7 +125,7 @@ function nameOf(planName: string): string {
   return OF_THE_SWARM.test(name) ? `${name}-test` : name;
 }
 
-/** A test may need its variables to load. They are never printed. Resolves to null if a Secret cannot be read. */
+/** Reads the variables in the Secrets, which a test may need to load. They are never printed. Null if unreadable. */
 async function variablesOf(
   secrets: readonly string[],
   kubectl: () => Promise<Kubectl>,
@@ -149,7 +149,7 @@ async function variablesOf(
   return variables;
 }
 
-/** The cluster has admitted the agents with these user ids, which on OpenShift differ in each namespace. */
+/** Returns the image and user ids of the running agents. On OpenShift, the allowed ids differ in each namespace. */
 async function likeAgents(open: () => Promise<Kubectl>): Promise<Pick<Job, "image" | "userIds">> {
   const kubectl = await open().catch((error: LoadswarmError) => {
     throw new LoadswarmError(error.code, error.message, "With --image IMAGE, job needs no cluster.", error);

@@ -8,7 +8,7 @@ import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
 import { newSwarmKey } from "../swarm-key.ts";
 
-/** This holds the text of a new key and the message to print after it has been written to a file. */
+/** The text of a new key, and the message to print after the key has been written to a file. */
 interface GeneratedKey {
   readonly key: string;
   readonly message: (file: string) => string;

@@ -12,7 +12,7 @@ import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 
-/** This is the smallest default of a cloud's NAT. A plan that needs no more gets no note. */
+/** The lowest default for SNAT ports among the cloud providers. A plan that needs more gets a note. */
 const MIN_SNAT_PORTS = 64;
 /** Matches the origins that are reached without NAT: private addresses, and names within a cluster or network. */
 const PRIVATE =

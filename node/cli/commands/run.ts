@@ -27,16 +27,16 @@ export async function command(
   const [source] = positionals as [string];
   if (given["dry-run"]) return (await import("../source/dry-run.ts")).dryRun(source, given, io, adaptation.load);
   const tool = toolOfFile(source);
-  // Scripts and locustfiles send their load from other processes, so this one can keep its heap small, which saves up to
-  // 30 MB. Gathering from other agents makes so much garbage that a small heap would cost too much time.
+  // Scripts and locustfiles send their load from other processes, so this process can limit its heap and save up to 30
+  // MB. That is not done with several agents, because merging their results creates too much garbage for a small heap.
   if (tool?.traits.hasCode && given.agents === 1) boundHeap();
   const pushes = adaptation.usesK6Names ? {} : tool?.hooks?.().agentOptions?.(given, io);
   const preparing = prepare(source, given, io, adaptation);
-  // If the agent starts before the file has loaded, an error of the loading is thrown further below.
+  // Avoid an unhandled rejection while the agent starts. A loading error is thrown where `preparing` is awaited.
   preparing.catch(() => {});
   const startsEarly = tool?.startsAgentEarly && given.agents === 1 && given.proxy === null && given.zones === null;
   const plan = startsEarly ? null : (await preparing).loaded.plan;
-  // Another program reports a refused host only as failed requests, so the hosts that its test names are checked here.
+  // A tool such as Locust reports a refused host only as failed requests, so check the test's hosts in advance.
   const origins = plan?.program === undefined ? [] : ((await preparing).loaded.origins ?? []);
   const hosts = { ...plan, targets: [...(plan?.targets ?? []), ...origins] };
   const allowed = await allowedTargets(hosts, given["allow-target"], io);
@@ -51,9 +51,9 @@ export async function command(
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     if (swarm.consoleUrl !== null) note(`console: ${swarm.consoleUrl}/`);
-    // A solo agent is in this process, so nothing can keep its summary from arriving.
+    // A single agent runs in this process, so waiting for its summary needs no deadline.
     const code = await finish(values.agents === 1 ? started : bounded(started, io, note));
-    // The console has the downloads, so it stays open for a person. A pipeline must not wait.
+    // At a terminal, keep the console open so that the user can download reports. In CI, exit at once.
     if (swarm.consoleUrl !== null && io.ask !== undefined && code !== EXIT.interrupted)
       await io.ask(`The console stays open at ${swarm.consoleUrl}/. Press Enter to exit. `);
     return code;

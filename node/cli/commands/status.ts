@@ -24,7 +24,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   const caller = (request: Call) => client.call(request);
   const swarm = await fetchMembers(caller);
   const runs = await fetchRuns(caller, true);
-  // The names of a workload's pods begin with its own.
+  // The pod or workload named in --to. The names of a workload's pods start with the workload's name.
   const named = /^k8s:\/\/[^/]+\/(.+)$/.exec(values.to[0] ?? "")?.[1];
   if (named !== undefined && !`${client.current}-`.startsWith(`pod/${named}-`))
     warn(`${named} is not ready or does not respond, so this is the status of ${client.current}`, io);

@@ -28,7 +28,7 @@ const RIGHTS: readonly Right[] = [
   ["list", "pods"],
   ["create", "pods/portforward"],
 ];
-/** Unlike the client's kind of apply, this keeps no copy of an object in an annotation. It takes over from `scale`. */
+/** Server-side apply stores no copy of the object in an annotation. --force-conflicts overrides `kubectl scale`. */
 const APPLY = ["apply", "--server-side", "--force-conflicts", "--field-manager=loadswarm"];
 
 export async function command(invocation: Invocation<"up">): Promise<number> {
@@ -36,7 +36,7 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
   const say = (...lines: string[]): void => void io.stderr.write(printableLines(`${lines.join("\n  ")}\n`));
-  // --for has already said this for its test, and a DaemonSet's size is known only later.
+  // Skip the estimate of pushed metrics if --for has printed it already, or for a DaemonSet, whose size is unknown yet.
   const pushesOf = (settings: Settings): string[] =>
     values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
   if (values["dry-run"]) {
@@ -87,7 +87,7 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
     `Remove it:   ${loadswarmText(place, "down")}`,
   ];
   return untilInterrupted(io, left, async (signal) => {
-    // `create` fails if another `up` was quicker, where `apply` would replace its keys.
+    // Use `create`, which fails if a concurrent `up` has made the Secrets. `apply` would overwrite their keys.
     const created = [...(found === null ? [namespaceFor(namespace, settings)] : []), ...secrets];
     if (created.length > 0) await send(kubectl, ["create", "--validate=false"], created);
     await send(kubectl, APPLY, [...changedNamespace, ...objects]);
@@ -113,7 +113,7 @@ function resultText(place: Place, settings: Settings, { pods, others }: Formed, 
   return `${lines.join("\n")}\n`;
 }
 
-/** @throws LoadswarmError USAGE, or what the client throws */
+/** Refuses a change that would disrupt an active run. @throws LoadswarmError USAGE, or what the client throws */
 async function checkRuns(kubectl: Kubectl, change: Change, io: Io): Promise<void> {
   const harm = harmOf(change);
   if (harm === null) return;
@@ -145,14 +145,14 @@ function storedIn(own: readonly KubeObject[]): Partial<Settings> {
   return JSON.parse(own.find(({ kind }) => kind === "ConfigMap")?.metadata.annotations?.[SETTINGS] ?? "{}");
 }
 
-/** Returns the settings of the swarm as it runs, with what kubectl has changed, or null if there is no swarm yet. */
+/** Returns the running swarm's settings, including changes made with kubectl, or null if there is no swarm yet. */
 function runningIn(own: readonly KubeObject[]): Settings | null {
   const spec = own.find(({ kind }) => kind === "Deployment")?.["spec"];
   if (spec === undefined) return null;
   return { ...DEFAULTS, ...storedIn(own), replicas: spec.replicas, image: spec.template.spec.containers[0].image };
 }
 
-/** What the flags leave open stays as it is in the cluster, also a size that `kubectl scale` has set. */
+/** Settings that no flag gives keep their value in the cluster, including a size set by `kubectl scale`. */
 async function settingsOf(
   { values, io }: Invocation<"up">,
   place: Place,
@@ -172,7 +172,7 @@ async function settingsOf(
   return values.for === null ? settings : { ...settings, ...(await sizeFor(values.for, settings, io)), ...given };
 }
 
-/** A user who can start a pod in the namespace can read the keys, so a new swarm does not move in with others. */
+/** Refuses a new swarm in a namespace with other workloads, because anyone who can start pods there can read the keys. */
 function checkOthers({ place }: Kubectl, existing: readonly KubeObject[], wanted: readonly KubeObject[]): void {
   const names = new Set(wanted.map(nameOf));
   const others = existing.filter((object) => !isMadeByUp(object));

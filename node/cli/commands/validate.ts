@@ -7,14 +7,14 @@ import { describePlan, descriptionText } from "../../loader/describe-plan.ts";
 import type { Invocation } from "../invocation.ts";
 import { errorOf, loadAndWarn } from "../source/load-source.ts";
 
-/** These errors are in the test itself. The others, such as a wrong flag or a missing file, leave nothing to validate. */
+/** Errors in the test itself, which --json reports. Other errors, such as a wrong flag or a missing file, are thrown. */
 const FAULTS: readonly ErrorCode[] = ["PLAN_INVALID", "SCRIPT_FAILED", "SCRIPT_ABORTED"];
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];
   const result = await loadAndWarn(file, values, io);
   const listed = (wanted: Diagnostic["severity"]): object[] =>
-    // Programs expect a path and a position in every entry, so one that has none is put at the start of the file.
+    // Readers of the JSON expect a path and a position in every entry, so default to the start of the file.
     result.diagnostics
       .filter(({ severity }) => severity === wanted)
       .map((each) => ({ path: "", line: 1, column: 1, ...each }));

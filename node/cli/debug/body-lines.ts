@@ -8,13 +8,13 @@ const MAX_TEXT_CHARS = 2000;
 const MAX_TEXT_LINES = 40;
 const MAX_BINARY_BYTES = 128;
 const BYTES_PER_LINE = 16;
-/** This much more than is shown gets masked, so that a credential at the cut is still recognised. */
+/** Masking looks this far beyond the part that is shown, so that a credential at the cut is still recognised. */
 const MASKED_MARGIN = 4096;
 
-/** Matches the control characters that text does not contain. Escape is missing, because logs use it for colour. */
+/** Matches control characters that indicate binary data. ESC is not among them, because logs use it for colour. */
 // oxlint-disable-next-line no-control-regex
 const BINARY = /[\0-\x06\x0e-\x1a\x1c-\x1f]/;
-/** Text in a single-byte encoding has a few bytes that are not UTF-8. A larger share than this is binary data. */
+/** Text in a single-byte encoding has a few bytes that are invalid UTF-8. Above this share, the body counts as binary. */
 const MAX_INVALID_SHARE = 0.1;
 
 export interface Style {

@@ -1,4 +1,4 @@
-// Words the result of a check for `debug`, with its expected and its actual value.
+// Formats the result of a check for `debug`, with the expected and the actual value.
 
 import { NO_VALUE } from "../../engine/session/evaluation.ts";
 import { placeOf } from "../../plan/protocols/checks.ts";
@@ -6,9 +6,9 @@ import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Check } from "../../plan/types.ts";
 import type { Style } from "./body-lines.ts";
 
-/** A value is cut to this length. The response above it shows more. */
+/** Values are truncated to this length. The full response is printed above the check. */
 const MAX_VALUE_CHARS = 200;
-/** Only this much of a value is masked before the cut, which is enough to recognise a credential there. */
+/** Only this much of a value is masked before truncating, which is enough to recognise a credential at the cut. */
 const MAX_MASKED_CHARS = 4096;
 
 /** `actual` is null if no complete response arrived. */

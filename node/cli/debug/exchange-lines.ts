@@ -60,14 +60,14 @@ export function responseLines(protocol: Protocol, exchange: Exchange, style: Sty
     case "http":
     case "sse":
     case "ws":
-      // Of the steps on a WebSocket, only the one that has opened it has a response with headers.
+      // On a WebSocket, only the step that opens the connection gets a response with headers.
       if (protocol === "ws" && headers.length === 0) return body;
       if (exchange.status === 0) return [];
       return messageLines(`${exchange.status} ${reasonOfStatus(exchange.status, NO_BODY)}`, headers, body, style);
     case "grpc": {
       if (headers.length === 0) return [];
       const [code] = GRPC_CODES[Number(exchange.header("grpc-status"))] ?? ["UNKNOWN"];
-      // Without a message, the sample is the status message or the error page of a proxy.
+      // If the call returned no message, show `sample()`, which holds the gRPC status message or a proxy's error page.
       return messageLines(code, headers, body.length > 0 ? body : bodyLines(exchange.sample(), style), style);
     }
     default:

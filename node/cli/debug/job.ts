@@ -42,7 +42,7 @@ class DebugRun {
   readonly #transcript: Transcript;
   readonly #masking: Masking;
   #setupData: string | null = null;
-  /** This is set by an abort and by a phase that fails. No further scenario runs then. */
+  /** Set when the script aborts or when setup or teardown fails. No further scenario runs after that. */
   #exitCode: number | null = null;
 
   constructor(input: DebugInput, { files, emit }: Host) {
@@ -93,7 +93,7 @@ class DebugRun {
     });
   }
 
-  /** Runs the body of a section with connections of its own, and ends the section. */
+  /** Runs one section of the transcript (setup, a scenario or teardown) with fresh connections, and then ends it. */
   async #inContext(
     scenario: number,
     body: (context: SessionContext, memory: ArenaMemory, aborted: Promise<void>) => Promise<void>,

@@ -9,12 +9,12 @@ import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Capture, Plan } from "../../plan/types.ts";
 
 export interface Masking {
-  /** Learns the credentials of a request. This must precede the masking of the request and of its response. */
+  /** Records the credentials in a request. Call this before masking the request or its response. */
   learnRequest(request: PreparedRequest): void;
-  /** Learns the credentials in a response's alternating header names and values. */
+  /** Records the credentials in a response's headers, which are given as alternating names and values. */
   learnHeaders(headers: readonly string[]): void;
   learnCapture(variable: string, value: string): void;
-  /** Learns the credentials in the JSON that the setup returned. */
+  /** Records the credentials in the JSON that the setup returned. */
   learnSetup(data: string): void;
   text(text: string): string;
   /** Masks the value of a header, a JSON member or a setting with this name. */
@@ -88,7 +88,7 @@ export class Secrets implements Masking {
     return maskCredentials(this.#maskValues(text), { ...this.#request, headers });
   }
 
-  /** The names of cookies and the scheme of `authorization` stay, because they are often what is wrong. */
+  /** Cookie names and the `authorization` scheme are not masked, because they are often the cause of a problem. */
   value(name: string, value: string): string {
     const key = name.toLowerCase();
     if (key === "cookie") return value.replace(/(^|;\s*)([^=;]*=)?[^;]+/g, `$1$2${MASK}`);
@@ -108,7 +108,7 @@ export class Secrets implements Masking {
   }
 }
 
-/** A variable holds a credential if its name or its source says so, or if any step sends it as one. */
+/** Yields the variables that hold credentials, judging by their name, their source, or the field they are sent in. */
 function* secretVariablesOf(plan: Plan): Generator<string> {
   for (const { step } of allRequestsOf(plan)) {
     for (const capture of step.captures) if (isSecret(capture)) yield capture.variable;

@@ -25,9 +25,9 @@ interface Begun {
   readonly step: ObservedStep;
   readonly title: string;
   request: PreparedRequest | null;
-  /** The latest response of a chain of redirects. Only the next event shows whether it was the last. */
+  /** The latest response in a chain of redirects. Whether it is the final one is known only at the next event. */
   hop: Exchange | null;
-  /** Those of its checks that have been reported. */
+  /** The step's checks that have been reported so far. */
   readonly checks: Check[];
   isAnswered: boolean;
 }
@@ -36,20 +36,20 @@ export class Transcript implements Observer {
   readonly #write: (text: string) => void;
   readonly #style: Style;
   readonly #tallies = { request: newTally(), check: newTally(), capture: newTally() };
-  /** The request steps of the plan by their names. A script has none. */
+  /** The plan's request steps, by name. Empty for a script. */
   readonly #planned: ReadonlyMap<string, RequestStep>;
-  /** The steps of the current section, or null unless they run once each, in the order of the plan. */
+  /** The steps of the current section if each runs once and in order, and otherwise null. */
   #flow: readonly Step[] | null = null;
-  /** This counts the steps of the section that have begun. */
+  /** The number of steps that have begun in the current section. */
   #steps = 0;
-  /** These requests wait for their responses. There are several in `parallel` and in `http.batch`. */
+  /** Requests that are waiting for a response. `parallel` and `http.batch` can have several at once. */
   #open: Begun[] = [];
-  /** The latest lines belong to this step. */
+  /** The step that the most recently printed lines belong to. */
   #current: Begun | null = null;
-  /** These sections have failed as a whole. */
+  /** The titles of the sections that have failed. */
   readonly #failed = new Set<string>();
   #title = "";
-  /** A response is printed only after its captures, because they tell which of its values are credentials. */
+  /** Lines not yet printed. A response waits for its captures, which reveal which of its values must be masked. */
   #pending: (() => readonly string[])[] = [];
 
   constructor(write: (text: string) => void, style: Style, plan: Plan) {
@@ -62,7 +62,7 @@ export class Transcript implements Observer {
     return this.#failed.size > 0 || Object.values(this.#tallies).some(({ failed }) => failed > 0);
   }
 
-  /** A section is a scenario, setup or teardown. The flow of a script is empty. */
+  /** Starts a section, which is a scenario, setup or teardown. `flow` is empty for a script. */
   beginSection(title: string, flow: readonly Step[]): void {
     const isFlat = flow.length > 0 && flow.every(({ kind }) => kind === "request" || kind === "think");
     this.#flow = isFlat ? flow : null;
@@ -201,7 +201,7 @@ export class Transcript implements Observer {
     return this.#planned.has(step.name) ? title : this.#style.masking.text(title);
   }
 
-  /** Finds the step for which the driver has made a request, which is either its own or the target of a redirect. */
+  /** Finds the step that a request belongs to: either the step's own request or a redirect that it followed. */
   #senderOf({ origin, path }: PreparedRequest): Begun | undefined {
     if (this.#open.length === 1) return this.#open[0];
     return this.#open.find(({ request, hop }) => {
@@ -225,20 +225,20 @@ export class Transcript implements Observer {
 
   #failureLines({ step }: Begun, kind: string, status: number, reason: string): string[] {
     const hint = hintFor({ kind, status, reason });
-    // The reason of a gRPC call begins with its code, which says more than the HTTP status that it counts as.
+    // For gRPC, omit the equivalent HTTP status, because `reason` starts with the more precise gRPC code.
     const unexpected = step.protocol === "grpc" ? "unexpected code" : `unexpected status ${status}`;
     const what = kind === "status" ? unexpected : `error ${kind}`;
     return [`  ✗ ${what}: ${this.#style.masking.text(reason)}`, ...(hint === null ? [] : [`    ${hint}`])];
   }
 
-  /** Prints the pending lines and then these. A line feed in a line is escaped, so a target cannot forge lines. */
+  /** Prints the pending lines and then `lines`. Line feeds within a line are escaped, so a target cannot forge lines. */
   #print(lines: readonly string[]): void {
     const all = [...this.#pending.splice(0).flatMap((render) => render()), ...lines];
     this.#write(all.map((line) => `${printable(line).trimEnd()}\n`).join(""));
   }
 }
 
-/** Explains what the response does not show by itself. */
+/** Returns notes that explain a missing or unusual response. */
 function noteLines(request: PreparedRequest | null, { error }: Exchange): string[] {
   const message = request?.message;
   if (error === "too_large")

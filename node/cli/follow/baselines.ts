@@ -15,20 +15,20 @@ import { isFile, summaryOf } from "./summary-source.ts";
 export interface BaselineOptions {
   readonly baseline?: readonly string[];
   readonly "max-worse"?: number | null;
-  /** With the plan, baselines of another load are refused before the run. */
+  /** If given, baselines whose load differs from this plan's are refused before the run starts. */
   readonly plan?: Plan;
-  /** A run on this machine has no client. */
+  /** Undefined for a run on this machine. */
   readonly client?: FailoverClient;
 }
 
 export interface Baselines {
   judge(summary: Summary): Promise<Baseline>;
-  /** Receives the summary with its outcome. */
+  /** Stores the finished run's summary, including its outcome, as a future baseline. */
   keep?(summary: Summary): void;
 }
 
 const LAST = "last";
-/** `last` looks for the test's name among this many runs of a swarm. */
+/** `--baseline last` searches this many of the swarm's runs for runs of the same test. */
 const LISTED_RUNS = 1000;
 
 /** @throws LoadswarmError USAGE, SUMMARY_INVALID, RUN_UNKNOWN or UNREACHABLE, before any load is sent */
@@ -56,7 +56,7 @@ export async function baselinesOf(options: BaselineOptions, io: Io): Promise<Bas
   };
 }
 
-/** Checks the baselines of a command that runs elsewhere, and returns the files that it needs there. */
+/** Checks the --baseline options for a Kubernetes Job, and returns the baseline files that the Job needs. */
 export async function baselineFiles({
   baseline = [],
   "max-worse": maxWorse = null,
@@ -89,7 +89,7 @@ async function namedRuns(names: readonly string[], { plan, client }: BaselineOpt
     const hint = "Give a run that had the load of this test and a generator with spare capacity.";
     throw usageError(`no baseline can be compared with this test: ${names[0]} ${problems[0]}`, hint);
   }
-  // A run that counted twice would make the spread look smaller.
+  // Remove duplicates, because a run that counted twice would make the variation between runs look smaller.
   return [...new Map(all.map((one) => [JSON.stringify([one.run, one.metrics, one.steps]), one])).values()];
 }
 

@@ -1,4 +1,4 @@
-// Makes every wait for the agents of a followed run end, at its deadline or when the user asks for a stop.
+// Wraps a `RunSource` so that no request waits forever: each ends at a deadline, or when the user stops the run.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { whileAwake } from "../../client/liveness-timeout.ts";
@@ -9,15 +9,15 @@ import { Deadline, OVERDUE_MS, OverdueError } from "./deadline.ts";
 import type { RunSource } from "./follow.ts";
 import { betterOf, lacksAgents } from "./last-known.ts";
 
-/** A final summary that lacks agents is asked for again at this interval. */
+/** If the final summary lacks some agents' results, it is requested again at this interval. */
 const RETRY_MS = 1000;
 /**
- * Logs, samples and the setup's data are given up after this part of the overdue time, because they must not hold up
- * the summary. A page of samples alone may take a quarter of it.
+ * Requests for logs, samples and setup data time out after this fraction of `overdueMs`, so that they do not delay the
+ * summary. One page of samples may take up to a quarter of `overdueMs`.
  */
 const OTHER_REQUEST_FRACTION = 1 / 3;
 
-/** The methods throw an OverdueError at the deadline. Tests shorten `overdueMs`. */
+/** The returned source's methods throw an `OverdueError` at the deadline. Tests pass a shorter `overdueMs`. */
 export function bounded(source: RunSource, io: Io, note: (text: string) => void, overdueMs = OVERDUE_MS): RunSource {
   const deadline = new Deadline(note, overdueMs, () => source.isOutOfReach?.() === true);
   const { logs, samples, setupData } = source;
@@ -26,7 +26,7 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
   let hasSignal = false;
   let isStopDue = false;
 
-  /** A stop must not wait behind a request that has stalled, so the first signal ends the wait with `instead`. */
+  /** On the first Ctrl-C, resolve to `instead`, so that stopping the run does not wait for a stalled request. */
   const unlessSignalled = async <T>(pending: Promise<T>, instead: T | null): Promise<T> => {
     const { promise, resolve } = Promise.withResolvers<T>();
     const undo = io.onInterrupt(() => {

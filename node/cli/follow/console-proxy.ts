@@ -11,14 +11,14 @@ import { MAX_UPLOAD_BYTES } from "../../common/console-api.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { transferMs } from "./publish-plan.ts";
 
-/** Cookies and credentials of the browser belong to other servers on localhost, and the agent's Host is not ours. */
+/** Request headers to forward. Cookies and credentials are for other servers on localhost, and Host names this proxy. */
 const PASSED_ON = ["accept", "content-type", "idempotency-key", "if-none-match", "loadswarm-permit"];
-/** These describe the connection or the encoding, which end here. A challenge would ask for a token that is not used. */
+/** Response headers to drop: hop-by-hop and encoding headers, cookies, and login prompts (the proxy adds the token). */
 const NOT_PASSED_BACK =
   /^(connection|keep-alive|transfer-encoding|content-(length|encoding)|www-authenticate|set-cookie)$/;
-/** An agent loads an upload before it responds, which runs the init code of a script. */
+/** Extra timeout for an upload, because the agent loads the test and runs its init code before it responds. */
 const LOAD_MS = 120_000;
-/** Without an idempotency key, any other POST might start a second run if it were sent again. */
+/** POST routes that are safe to retry. Any other POST needs an idempotency key, or a retry might start a second run. */
 const REPEATABLE_POST = /\/(stop|validate)$/;
 
 export function consoleProxy(client: FailoverClient): Server {
@@ -51,7 +51,7 @@ async function respond(client: FailoverClient, request: IncomingMessage): Promis
   if (body === null)
     return refusal(413, `the upload is larger than ${MAX_UPLOAD_BYTES / 2 ** 20} MiB`, "use `loadswarm publish`");
   const change = { ...call, body, timeoutMs: transferMs(body.length) + (body.length > 0 ? LOAD_MS : 0) };
-  // A change may wait long for its response, so a short request first finds an agent that is still there.
+  // A write request has a long timeout, so first find a live agent with a quick request.
   const live = await client.firstResponse(async (endpoint) => {
     await exchange(endpoint, { method: "GET", path: "/livez" });
     return endpoint;
@@ -65,7 +65,7 @@ function passedOn(headers: IncomingHttpHeaders): Record<string, string> {
   return Object.fromEntries(PASSED_ON.filter((name) => name in headers).map((name) => [name, String(headers[name])]));
 }
 
-/** The body is kept, so that another agent can get it. Resolves to null if it is too large. */
+/** Buffers the body, so that the request can be retried on another agent. Resolves to null if it is too large. */
 async function bodyOf(request: IncomingMessage): Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

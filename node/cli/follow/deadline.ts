@@ -7,11 +7,11 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 
-/** The command waits this long for the end of a run that must have ended. The slowest gather takes half of it. */
+/** How long the command keeps waiting after a run should have ended. Collecting the results takes at most half of it. */
 export const OVERDUE_MS = 60_000;
-/** That wait is counted in ticks, so that a command that was itself suspended still has time to ask the agents. */
+/** `OVERDUE_MS` is counted in this many timer ticks, so time in which the command is suspended does not count. */
 const TICKS = 60;
-/** The user is told about a wait after this many ticks, and again at the second interval. */
+/** The first "waiting" message is printed after `NOTE_AFTER_TICKS`, and repeated every `NOTE_EVERY_TICKS`. */
 const NOTE_AFTER_TICKS = 10;
 const NOTE_EVERY_TICKS = 30;
 
@@ -34,7 +34,7 @@ export class Deadline {
   #last: Summary | null = null;
   #dueAtMs: number;
   #overdueTicks = 0;
-  /** These count the ticks since a summary arrived, and since one showed that the run had moved on. */
+  /** `#silentTicks` counts from the last summary, and `#idleTicks` from the last summary that showed progress. */
   #silentTicks = 0;
   #idleTicks = 0;
 
@@ -46,7 +46,7 @@ export class Deadline {
     this.#timer = setInterval(() => this.#tick(), overdueMs / TICKS).unref();
   }
 
-  /** Resolves as `pending` does. It watches one promise at a time, and closes after an error. @throws OverdueError */
+  /** Waits for `pending`, one call at a time. Any error stops the timer. @throws OverdueError at the deadline */
   within<T>(pending: Promise<T>): Promise<T> {
     const { promise, reject } = Promise.withResolvers<never>();
     this.#fail = reject;
@@ -57,7 +57,7 @@ export class Deadline {
     });
   }
 
-  /** Takes the deadline from a summary. If its run has no known end, the next summary is due instead. */
+  /** Moves the deadline to the run's expected end. If that is unknown, the deadline applies to the next summary. */
   heard(summary: Summary): void {
     const { state, phase, durationSeconds, endsWithinSeconds } = summary;
     const last = this.#last;
@@ -70,7 +70,7 @@ export class Deadline {
     this.#overdueTicks = 0;
   }
 
-  /** Makes the end due now, unless a later summary says otherwise. */
+  /** Treats the run as due to end now. A later summary may move the deadline again. */
   expectEnd(): void {
     this.#dueAtMs = Math.min(this.#dueAtMs, performance.now());
   }
@@ -88,7 +88,7 @@ export class Deadline {
     const isSilent = this.#silentTicks >= NOTE_AFTER_TICKS;
     const leftMs = Math.max(0, this.#dueAtMs - performance.now()) + this.#overdueMs * (1 - this.#overdueTicks / TICKS);
     const seconds = last === null || isSilent || hasEnded(last) ? leftMs / 1000 : last.endsWithinSeconds;
-    // A client that reaches no agent gives up sooner, and states that limit itself.
+    // Omit the time limit if no agent is reachable, because the client then gives up sooner and prints its own limit.
     const limit = seconds === undefined || this.#isOutOfReach() ? "" : ` up to ${Math.ceil(seconds)} s`;
     this.#note(`waiting${limit} for ${this.#awaited()}${last?.noQuorum ? "; the agent has no quorum" : ""}`);
   }

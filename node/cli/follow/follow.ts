@@ -25,17 +25,17 @@ const POLL_MS = 1000;
 /** Polling speeds up once the local agent has finished its part, because the run is then about to end. */
 const ENDING_POLL_MS = 200;
 
-/** A summary is polled one interval later for each this many steps and checks. 5,000 steps make it about 3 MB. */
+/** The polling interval grows by `POLL_MS` for every this many steps and checks. 5,000 steps make a 3 MB summary. */
 const ROWS_PER_POLL = 2000;
 const MAX_POLL_INTERVALS = 5;
 
 /** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
 export interface RunSource {
-  /** This is the id of the run. */
+  /** The run's id. */
   readonly run: string;
-  /** This is the name of the run's plan, if an agent has confirmed that the run exists. */
+  /** The name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;
-  /** A run in this process has none. */
+  /** Undefined for a run in this process. */
   readonly address?: SwarmAddress;
   /** A live summary may lack its tables if the caller says from when it has some. */
   summary(tablesAtSeconds?: number): Promise<Summary>;
@@ -46,7 +46,7 @@ export interface RunSource {
   /** Returns the JSON text that the run's setup returned. */
   setupData?(): Promise<string | null>;
   readonly samples?: SampleSource;
-  /** A command that has joined the run of another one has none. */
+  /** Undefined if this command joined a run that another command started. */
   readonly messages?: MessageSource | undefined;
   stop(): Promise<void>;
   /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
@@ -55,9 +55,9 @@ export interface RunSource {
   isOutOfReach?(): boolean;
 }
 
-/** Does something of its own while a run is followed, such as writing a file that grows. */
+/** A side task that runs while a run is followed, such as appending to an output file. */
 export interface Companion {
-  /** Receives every summary that is polled, the final one too. */
+  /** Called with every polled summary, including the final one. */
   update?(summary: Summary): void;
   /** `summary` is null if the run was not followed to its end. */
   end?(summary: Summary | null): Promise<void> | void;
@@ -71,11 +71,11 @@ export interface FollowOptions extends OutputOptions, BaselineOptions {
   readonly afterRun?:
     | ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>)
     | undefined;
-  /** Runs beside the following from the start of the run, which waits for `end` before it calls `afterRun`. */
+  /** Starts a side task when the run starts. The task's `end` is awaited before `afterRun` is called. */
   readonly beside?: ((source: RunSource) => Companion) | undefined;
   /** Replaces the exit code of a run that has ended. */
   readonly exitCodeOf?: ((summary: Summary, usual: number) => number) | undefined;
-  /** Says why `exitCodeOf` fails a run, if the summary does not show it. The verdict begins with these reasons. */
+  /** Returns the reasons why `exitCodeOf` fails a run, if the summary lacks them. They come first in the verdict. */
   readonly reasonsOf?: ((summary: Summary) => readonly string[]) | undefined;
   /** Replaces the progress display. */
   readonly progress?: Progress | undefined;
@@ -147,7 +147,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     }
     if (end === null) {
       await companion?.end?.(null);
-      // A user who gives up on the agents cannot fetch the results later either.
+      // No agent is reachable, so the user cannot fetch the results later. Write what is known now.
       if (known !== null && source.isOutOfReach?.()) await write(asPartial(known), EXIT.interrupted);
       return EXIT.interrupted;
     }
@@ -163,7 +163,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     } catch (error) {
       throw (failure = error as Error);
     } finally {
-      // The baseline comes after a tool's own rules, so that it has the same exit codes for every tool.
+      // Apply the baseline after `exitCodeOf`, so that a regression has the same exit code for every tool.
       code = (options.exitCodeOf?.(end, exitCode(end)) ?? exitCode(end)) || baselineCode(compared);
       await write(compared, code, !isReplaced, failure);
     }
@@ -172,19 +172,19 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
   return { note: (text) => progress.note(text), finish };
 }
 
-/** Another tool's summary says nothing of a baseline. */
+/** Prints the baseline's warnings, for when our text summary, which would show them, is not printed. */
 function warnOfBaseline(summary: Summary, io: Io): void {
   for (const warning of warningsOf(summary)) if (warning.topic === "baseline") warn(warningText(warning), io);
 }
 
-/** Only this command can tell which of the variables that the test missed were there to be sent. */
+/** Adds the variables that the test read as unset but that are set in this shell, which the agents cannot know. */
 function withUnsentVariables(summary: Summary, env: Io["env"]): Summary {
-  // The variables of loadswarm itself are never meant for a test.
+  // LOADSWARM_* variables are never meant for a test.
   const names = summary.unsetVariables?.filter((name) => env[name] !== undefined && !name.startsWith("LOADSWARM_"));
   return names?.length ? { ...summary, unsentVariables: names } : summary;
 }
 
-/** Explains why a known run can no longer be followed. Agents that came back without it are as gone as silent ones. */
+/** Builds the error for a run that can no longer be followed, because its agents are gone or have restarted without it. */
 function asLost(source: RunSource, error: unknown): unknown {
   if (!(error instanceof LoadswarmError)) return error;
   const isForgotten = error.code === "RUN_UNKNOWN";

@@ -7,7 +7,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { type Publication, type Published, publishPlan } from "./publish-plan.ts";
 
-/** A network policy admits a new pod only some seconds after its start. */
+/** How long to retry the first request, because a network policy admits a new pod only after some seconds. */
 const FIRST_CONTACT_MS = 15_000;
 const RETRY_MS = 500;
 
@@ -16,7 +16,7 @@ interface Variables {
   readonly "env-prefix": string | null;
 }
 
-/** A Secret's keys are not known when the Job is written, and their values must not stand in an argument list. */
+/** Adds the variables with --env-prefix to --env. A Job cannot list a Secret's keys or values in its arguments. */
 export function withPrefixedVariables<V extends Variables>(values: V, io: Io): V {
   const prefix = values["env-prefix"];
   if (!prefix) return values;
@@ -27,7 +27,7 @@ export function withPrefixedVariables<V extends Variables>(values: V, io: Io): V
   };
 }
 
-/** A signal that ended the process before the response has come would leave a run that nobody stops. */
+/** Publishes, and defers a signal until the response has arrived. Exiting earlier would leave a run that nobody stops. */
 export async function publishOwnRun(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
   let isInterrupted = false;
   const undo = io.onInterrupt(() => (isInterrupted = true));
@@ -36,7 +36,7 @@ export async function publishOwnRun(client: FailoverClient, publication: Publica
   return published;
 }
 
-/** A client gives up at once if no agent has ever responded. The publication reports an error that remains. */
+/** Retries until an agent responds, since the client does not retry its first contact. Publishing reports any error. */
 export async function untilReachable(client: FailoverClient): Promise<void> {
   for (const sinceMs = performance.now(); performance.now() - sinceMs < FIRST_CONTACT_MS; await sleep(RETRY_MS)) {
     const outcome: unknown = await fetchMembers((request) => client.call(request)).catch((error: unknown) => error);

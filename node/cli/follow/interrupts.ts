@@ -5,7 +5,7 @@ import type { Io } from "../../common/io.ts";
 export interface SignalPolicy {
   /** The first Ctrl-C either stops the run or detaches from it. A second Ctrl-C always exits immediately. */
   readonly onInterrupt: "stop" | "detach";
-  /** A run on an agent in this process cannot go on without it, so a closed terminal stops that run. */
+  /** True if the agent runs in this process. Closing the terminal then stops the run instead of detaching from it. */
   readonly isLocal: boolean;
 }
 
@@ -20,7 +20,7 @@ export class Interrupts {
 
   constructor(io: Io, { onInterrupt, isLocal }: SignalPolicy) {
     this.close = io.onInterrupt((signal) => {
-      // A closed terminal may send several signals, and none of them may cut short a stop that is under way.
+      // A closed terminal may send SIGHUP several times, which must not cut short a stop that is under way.
       if (signal === "SIGHUP" && this.shouldStop) return;
       const exits = signal === "SIGHUP" ? !isLocal : ++this.#presses > 1 || onInterrupt === "detach";
       if (exits) {

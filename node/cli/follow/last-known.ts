@@ -3,22 +3,22 @@
 import type { Summary } from "../../core/summary-type.ts";
 
 /**
- * Returns the later summary, unless it knows less. Counts only grow, but an agent that outlives the others, or that has
- * just been restarted, may lack their reports.
+ * Returns `later` unless its counts are lower. Counts only grow, but an agent that has outlived the others or has just
+ * restarted may lack the other agents' reports.
  */
 export function betterOf(earlier: Summary | null, later: Summary): Summary {
   const work = ({ iterations, requests }: Summary): number => iterations.started + requests.total;
   return earlier !== null && work(earlier) > work(later) ? earlier : later;
 }
 
-/** Returns true if a summary lacks agents whose results an earlier one had, as after a gather that timed out. */
+/** Returns true if `summary` lacks the results of agents that `earlier` had, as after a timeout in collecting them. */
 export function lacksAgents(summary: Summary, earlier: Summary | null): boolean {
   return betterOf(earlier, summary) !== summary && summary.agents.reported < earlier!.agents.reported;
 }
 
 /**
- * Returns the summary of a run of which only the names are known. Writing it keeps the files of an earlier run from
- * being taken for the results of this one.
+ * Returns a summary with only the run's id and the plan's name. Writing it replaces the output files of an earlier run,
+ * which could otherwise be mistaken for this run's results.
  */
 export function emptySummary(run: string, plan: string): Summary {
   return {

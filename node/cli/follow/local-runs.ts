@@ -1,4 +1,4 @@
-// Keeps the runs that passed with `--baseline last` on this machine, where no swarm has a history of them.
+// Stores passed runs on disk for `--baseline last`, because a run on this machine has no swarm to keep its history.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -18,7 +18,7 @@ export class LocalRuns {
   readonly #root: string;
   readonly #io: Io;
 
-  /** @throws LoadswarmError USAGE if no run could be kept, because every run would then pass as a first one */
+  /** @throws LoadswarmError USAGE if runs cannot be stored, because every run would then pass for lack of a baseline */
   constructor(io: Io) {
     this.#io = io;
     try {

@@ -1,4 +1,4 @@
-// Exchanges messages with the child processes of a followed run on all agents, in order and each once.
+// Exchanges messages with a followed run's child processes on all agents. Messages arrive in order and exactly once.
 
 import { randomUUID } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -7,24 +7,24 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Letter, MailPage, MailRequest } from "../../engine/base/mail-schema.ts";
 import { MailSide } from "../../engine/base/mail-side.ts";
 
-/** An agent that joins is found after at most this time, which delays its first message. */
+/** The interval for polling the members. It is the longest delay of a new agent's first message. */
 const MEMBERS_MS = 2000;
 const RETRY_MS = 200;
 /** The pause between attempts to open a stream doubles up to this time, since some agents and proxies never allow one. */
 const MAX_OPEN_PAUSE_MS = 300_000;
-/** When the run is over, an agent that does not respond is asked for this long. */
+/** After the run has ended, reading an agent's last messages is retried for this long. */
 const LAST_READ_MS = 5000;
-/** Messages to an agent that has this many characters waiting are dropped, and the user is told so. */
+/** Once this many characters are queued for an agent, further messages to it are dropped with a warning. */
 const MAX_WAITING_LENGTH = 256 * 2 ** 20;
 
 export interface MessageSource {
   members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
   exchange(member: string, request: MailRequest): Promise<MailPage>;
-  /** Opens a stream of pushes to the member's mailbox. */
+  /** Opens a stream on which messages to and from the member are pushed instead of polled. */
   open(member: string, follower: string): Promise<Duplex>;
 }
 
-/** The command's side of the messages of one agent. */
+/** This command's end of the message exchange with one agent. */
 class Line extends MailSide {
   name = "";
   isMember = true;
@@ -60,12 +60,12 @@ export class RunMessages {
     if (!isFull) line.post(letter, true);
   }
 
-  /** Resolves when the messages that the agents still hold have been passed on, or with `isOver` false at once. */
+  /** If `isOver`, resolves when the agents' remaining messages have been delivered. Otherwise it resolves at once. */
   async close(isOver: boolean): Promise<void> {
     this.#untilMs = isOver ? performance.now() + LAST_READ_MS : 0;
     for (const line of this.#lines.values()) line.connect(null);
     if (!isOver) return;
-    // A read that waits ends as soon as another one arrives.
+    // Send each agent a new read request, which makes the agent respond to the pending long poll at once.
     const ends = [...this.#lines].flatMap(([id, { isMember, received, reading }]) =>
       isMember ? [this.#ask(id, { follower: this.#follower, after: received, waits: false }), reading] : [],
     );

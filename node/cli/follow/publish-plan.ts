@@ -21,22 +21,22 @@ import { LIMITS } from "../../plan/defaults.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
-/** A publication is repeated only for as long as a swarm waits before it starts a run. */
+/** Publishing is retried for this long, which equals the delay before a swarm starts a new run. */
 const RETRY_FOR_MS = 2000;
 
 export interface Publication {
-  /** Errors in the plan name this file. */
+  /** The file name to show in errors about the plan. */
   readonly file: string;
   readonly plan: LoadedPlan;
-  /** This is the user's idempotency key. Without one, the publication gets a key of its own. */
+  /** The user's idempotency key. If it is null, a key is generated. */
   readonly key: string | null;
-  /** Without a key of the user's, that of a swarm in Kubernetes is used. */
+  /** The key that signs the plan. If it is null and the swarm is in Kubernetes, the swarm's operator key is used. */
   readonly operator: KeyObject | null;
 }
 
 export interface Published {
   readonly response: PublishResponse;
-  /** This is the state of the run that was joined, or null if this publication created the run. */
+  /** The state of the existing run that was joined, or null if this publication created the run. */
   readonly joined: RunEntry["state"] | null;
 }
 
@@ -50,11 +50,11 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   const operator = publication.operator ?? (await client.operatorKey());
   await upload(caller, plan.blobs);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
-  // The response alone cannot tell whose run it is: `created` is false for our own run too if the response to an
-  // earlier attempt was lost.
+  // List the runs first, to tell later whether we created the run. The response's `created` is not enough, because it
+  // is also false for our own run if the response to an earlier attempt was lost.
   const runsBefore = await fetchRuns(caller).catch(unlessRefused);
   const failuresBefore = client.failures;
-  // A permit has a key in it.
+  // A permit already contains an idempotency key.
   const ownKey = permit === null ? newJoinKey() : null;
   const response = await post(caller, { ...publication, key: key ?? ownKey }, permit, client.address);
   if (typeof response.run !== "string") {
@@ -67,7 +67,7 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   return { response, joined: known?.state ?? (hasLostRace ? "scheduled" : null) };
 }
 
-/** The requests before a publication only improve its messages, so their refusal is no reason to give it up. */
+/** Ignores a refusal. The requests before publishing only improve messages, so publishing can go on without them. */
 function unlessRefused(error: unknown): null {
   if (error instanceof RefusedError) return null;
   throw error;
@@ -80,7 +80,7 @@ async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPla
   }
 }
 
-/** An agent responds when its peers have the files too. This allows for a link of 100 kB per second. */
+/** Returns the timeout for an upload at 100 kB per second. An agent responds only once its peers have the files too. */
 export function transferMs(sizeBytes: number): number {
   return 15_000 + Math.ceil(sizeBytes / 100);
 }
@@ -110,11 +110,11 @@ async function post(
   }
 }
 
-/** The command has already validated the plan, so the faults lie in what the agents allow or have. */
+/** The command has already validated the plan, so a refusal is due to the agents' settings or environment. */
 function refusalHint({ plan }: LoadedPlan, { faults }: RefusedError, address: SwarmAddress): string {
   const hints = ["Nothing was started."];
   if (faults.some(({ path }) => path === "target")) hints.push(remedyText("target", address));
-  // An agent that cannot run a plan at all names no key of it.
+  // A fault with an empty path means that the agent cannot run this plan at all.
   if (faults.some(({ path }) => path === "")) {
     if (plan.hasCode) hints.push(remedyText("script", address, plan.program));
     if (secretNames(plan).length > 0) hints.push(remedyText("secret", address));

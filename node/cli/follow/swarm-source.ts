@@ -24,7 +24,7 @@ import type { RunSource } from "./follow.ts";
 import type { LogPage } from "./script-log.ts";
 import { type ClientValues, tokenOf } from "./token.ts";
 
-/** A page of samples or messages can have over a megabyte, and may come from another agent. */
+/** A long timeout, because a page of samples or messages can exceed a megabyte and may come from another agent. */
 const SAMPLES_TIMEOUT_MS = 15_000;
 
 /** Creates the client of a command that makes a few requests. */
@@ -59,7 +59,7 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
 /** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
-  // Logs and samples are polled, so one round is enough. An agent's error about a member would be that of any other.
+  // Try each agent only once, since this is polled anyway. Do not retry an error response, as all agents would give it.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   return {
     run,
@@ -80,7 +80,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       members: async () => (await fetchMembers(askAny)).members,
       async read(member, after, isOver) {
         const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
-        // Only a run with outputs needs the validator.
+        // Imported here because only runs with --out need this validator.
         const { readSamplePage } = await import("../../metrics/samples/page.ts");
         return readSamplePage(await askAny({ method: "GET", path, timeoutMs: SAMPLES_TIMEOUT_MS }));
       },
@@ -108,7 +108,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
   };
 }
 
-/** A failure is no reason to leave the agent, because it may only be too old, or behind a proxy that forbids streams. */
+/** Opens a message stream. A failure causes no failover, since the agent may just be old or behind a strict proxy. */
 async function upgrade({ origin, token, dispatcher }: Endpoint, path: string): Promise<Duplex> {
   const [undici, { PUSH_PROTOCOL }] = await Promise.all([import("undici"), import("../../engine/base/mail-schema.ts")]);
   const options = {

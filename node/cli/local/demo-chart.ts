@@ -21,7 +21,7 @@ export interface SpanRate extends Span {
   /** The rate is the mean number of hits per second. */
   readonly rate: number;
   readonly held: boolean;
-  /** This many arrivals dropped as late explain why the span counts as held although its rate is too low. */
+  /** If the span's rate is too low but still counts as held, the number of arrivals dropped as late that excuse it. */
   readonly droppedLate: number;
 }
 

@@ -5,7 +5,7 @@ import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Plan } from "../../plan/types.ts";
 import { type NamedPrograms, programsIn } from "../../tools/flags.ts";
 
-/** All are null but the one that the plan needs. @throws LoadswarmError CONFIG_INVALID if that is missing */
+/** Finds the program that the plan needs, such as Python. Others are null. @throws LoadswarmError CONFIG_INVALID */
 export function localPrograms(plan: Plan | null, named: NamedPrograms, io: Io): Required<NamedPrograms> {
   if (plan?.program === undefined) return programsIn({});
   const name = plan.program as keyof NamedPrograms;

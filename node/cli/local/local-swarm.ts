@@ -21,9 +21,9 @@ type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> &
   NamedPrograms & {
     readonly "log-level": string;
     readonly ui?: boolean;
-    /** The agents take these zones in turn, so that a test with zones can be tried on one machine. */
+    /** Zones that are assigned to the agents round-robin, so that a test with zones can be tried on one machine. */
     readonly localZones: readonly string[];
-    /** Serves the console at this address, with the form of a locustfile. */
+    /** Serves the console at the address `api`, with the start form for a locustfile. */
     readonly served?: { readonly api: string; readonly locustForm: LocustFormHandler };
     /** The console listens here instead of on a free port. */
     readonly "ui-address"?: string;

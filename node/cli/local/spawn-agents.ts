@@ -42,7 +42,7 @@ export function withoutSettings(env: SpawnOptions["env"]): SpawnOptions["env"] {
 export class AgentProcess {
   readonly name: string;
   readonly member: string;
-  /** This is the origin of the agent's HTTP API. */
+  /** The origin of the agent's HTTP API. */
   readonly apiUrl: string;
   readonly listen: string;
   readonly #child: ChildProcess;
@@ -98,7 +98,7 @@ export class AgentProcesses {
     for (const child of this.#children) child.kill("SIGKILL");
   };
 
-  /** `main` is the file that starts the agents' program, which by default is this one. */
+  /** `main` is the entry point of the child agents. By default it is this program's own. */
   constructor(main: string = MAIN) {
     this.#main = main;
     process.once("exit", this.#killAll);
@@ -107,7 +107,7 @@ export class AgentProcesses {
   /** Starts an agent on free loopback ports. @throws LoadswarmError INTERNAL with the end of the agent's stderr */
   async start({ env, name, join, flags }: SpawnOptions): Promise<AgentProcess> {
     const args = ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--name", name, "--json", ...flags];
-    // A swarm that lasts for one command has no history, and must not add to that of the user's own agents.
+    // Store no history, because these temporary agents must not add runs to that of the user's own agents.
     if (!flags.includes("--state-dir")) args.push("--history-runs", "0");
     if (join.length > 0) args.push("--join", join.join(","));
     if (this.#isEnding)

@@ -11,9 +11,9 @@ import type { LogPage } from "../follow/script-log.ts";
 
 export interface RunningAgent {
   readonly member: string;
-  /** This is the bound origin of the agent's HTTP API, or null if the API is disabled. */
+  /** The origin that the agent's HTTP API is bound to, or null if the API is disabled. */
   readonly apiUrl: string | null;
-  /** Other agents reach this agent at this bound `HOST:PORT`. It is null for a solo agent. */
+  /** The `HOST:PORT` at which other agents reach this agent, or null if it runs alone. */
   readonly listen: string | null;
   readonly log: Logger;
   /** Publishes a plan and resolves to the run's id. @throws PlanError, which names `file` */

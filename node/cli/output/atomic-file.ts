@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
 
-/** The check writes this much to find a disk that is already full. Some file systems keep less inside the inode. */
+/** `checkWritable` writes this much to detect a full disk. Some file systems store smaller files inside the inode. */
 const PROBE_BYTES = 4096;
 
 /**
@@ -14,11 +14,11 @@ const PROBE_BYTES = 4096;
 const NOT_REPLACEABLE = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "EINVAL", "ENOTSUP"]);
 
 export interface Destination {
-  /** This is the path without symlinks, so that replacing the file keeps the links to it. */
+  /** The path with symlinks resolved, so that replacing the file does not replace a link to it. */
   readonly path: string;
-  /** This describes the file that is there now. */
+  /** The stats of the existing file, if there is one. */
   readonly stats: fs.BigIntStats | undefined;
-  /** Devices, pipes and open descriptors such as /dev/fd/3 are not replaced, because their reader holds them open. */
+  /** True for devices, pipes and descriptors such as /dev/fd/3. They are written in place, since a reader has them open. */
   readonly isStream: boolean;
 }
 
@@ -75,7 +75,7 @@ function withTemporary(
   content: string | Uint8Array,
   use: (temporary: string) => void,
 ): void {
-  // The name does not contain that of the file, which may already be as long as a name can be.
+  // The temporary name does not include the file's name, which may already have the maximum length.
   const temporary = join(dirname(path), `.loadswarm-${randomBytes(6).toString("hex")}.tmp`);
   const descriptor = fs.openSync(temporary, "wx", stats === undefined ? 0o666 : 0o600);
   try {

@@ -5,8 +5,8 @@ import { printableLines } from "../../common/printable.ts";
 const ORIGINALS = new WeakMap<NodeJS.WritableStream, NodeJS.WritableStream>();
 
 /**
- * Returns a view of the stream that escapes every control character except the line feed. Only the writer can tell a
- * line feed in a name from its own, so names still need `printable`.
+ * Wraps the stream so that it escapes every control character except the line feed. Callers must still pass names
+ * through `printable`, because the wrapper cannot tell a line feed inside a name from the end of a line.
  */
 export function guarded<S extends NodeJS.WritableStream>(stream: S): S {
   const write = (text: string, ...rest: []): boolean => stream.write(printableLines(String(text)), ...rest);

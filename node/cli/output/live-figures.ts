@@ -28,7 +28,7 @@ export function shortfallText(reason: string): string {
   return `below the plan: ${reason}`;
 }
 
-/** A run that has ended has no current second, and its last interval is incomplete. */
+/** Returns the current second. After the run, returns the last but one interval, because the last is incomplete. */
 function latestOf({ current, series, state }: Summary): SeriesPoint | undefined {
   return current ?? (state === "running" ? undefined : series.at(-2));
 }
@@ -56,7 +56,7 @@ function generatorOf(summary: Summary): Figure[] {
   return verdict === "ok" ? [] : [{ text: `generator ${verdict}`, tone: verdict === "strained" ? "warn" : "bad" }];
 }
 
-/** The first failure is the most frequent. It may be a check or an exception while every request succeeds. */
+/** `failures` is sorted by frequency. The top one may be a check or an exception, even if every request succeeded. */
 function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }: Summary): Figure[] {
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
   const share = failed === 0 ? "failures" : `${percent(failed / total)} of ${nounOf({ steps })}s failed`;

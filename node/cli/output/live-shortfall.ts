@@ -6,11 +6,11 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 
-/** A rate counts as behind its plan below this fraction. One second of a low rate varies by a whole iteration too. */
+/** A rate below this fraction of the plan counts as behind. Callers also allow one iteration for rounding at low rates. */
 export const MIN_RATE_FRACTION = 0.95;
 /** The load is judged over this many seconds. With more, a reason would stay on the screen long after a recovery. */
 const WINDOW_SECONDS = 4;
-/** This many of those seconds must be behind, so that a single stall that is made up goes without comment. */
+/** Missing load is reported only if this many seconds in the window are behind, so a single stall is ignored. */
 const MIN_SECONDS_BEHIND = 2;
 
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
@@ -20,10 +20,10 @@ const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export class LiveShortfall {
-  /** The ledger only grows, so the reasons of the moment are its difference from an earlier one. */
+  /** Earlier counts of dropped iterations. They are cumulative, so the recent drops are the difference between two. */
   readonly #ledgers: { atSeconds: number; dropped: Summary["iterations"]["dropped"] }[] = [];
 
-  /** Takes each summary of one run in turn. Returns null while the load is as planned. Names come last in the text. */
+  /** Call this with each summary of a run. Returns why load is missing, or null. Any names are at the end of the text. */
   reasonOf(summary: Summary): string | null {
     if (summary.state !== "running" || summary.phase !== undefined) return null;
     const drops = this.#recentDrops(summary);
@@ -33,13 +33,13 @@ export class LiveShortfall {
       missed > 0 || missedIn(points.map((point) => [point.plannedVUs ?? 0, lostVUs(point, summary)])) > 0;
     const [refusal] = summary.refusals ?? [];
     const [reason = "", count = 0] = drops[0] ?? [];
-    // A refusal does not pass by itself, so it is shown before the first seconds are complete.
+    // A refused target will not fix itself, so report it without waiting for a full window of seconds.
     if (refusal !== undefined && (reason === "refused_target" || (isBehind && count === 0)))
       return `an agent's --allow-target does not cover ${refusal.target}`;
     if (!isBehind) return null;
     if (summary.noQuorum) return "the agents cannot reach a majority of the swarm";
     if (summary.failedIterations?.dataExhausted) return "a table has run out of unique rows";
-    // What no agent has dropped was the share of an agent that does not send or report.
+    // Drops are the cause if they explain at least half of the missed load. Otherwise some agent is not sending.
     if (count > 0 && 2 * count >= missed) return DROP_TEXTS.get(reason) ?? `iterations are dropped as ${reason}`;
     return whyAgentsAreSilent(summary, points);
   }
@@ -47,7 +47,7 @@ export class LiveShortfall {
   /** Returns how many iterations were dropped lately for each reason, the most frequent first. */
   #recentDrops({ durationSeconds, iterations: { dropped } }: Summary): [reason: string, count: number][] {
     const ledgers = this.#ledgers;
-    // The series lags behind the ledger, so the ledger is compared over a longer time.
+    // The time series lags behind the drop counts, so look at the drops of twice the window.
     const untilSeconds = durationSeconds - 2 * WINDOW_SECONDS;
     ledgers.splice(
       0,
@@ -66,12 +66,12 @@ function recentPoints({ current, recent, series }: Summary): SeriesPoint[] {
   return current === undefined ? [] : (recent ?? series).filter(({ t }) => t <= current.t).slice(-WINDOW_SECONDS);
 }
 
-/** The points of `recent` have no ledger of VU time. */
+/** Points in `recent` have no `lostVUs`, so for them use the difference between planned and actual VUs. */
 function lostVUs({ plannedVUs = 0, vus = 0, lostVUs: lost = 0 }: SeriesPoint, { recent }: Summary): number {
   return recent === undefined ? lost : plannedVUs - vus;
 }
 
-/** Returns the load that these seconds missed, or 0 if that is too little to speak of. */
+/** Returns the load that was missed in these seconds, or 0 if it is within the tolerance. */
 function missedIn(seconds: readonly [planned: number, missed: number][]): number {
   const tolerance = 1 - MIN_RATE_FRACTION;
   const allPlanned = seconds.reduce((sum, [planned]) => sum + planned, 0);
@@ -80,7 +80,7 @@ function missedIn(seconds: readonly [planned: number, missed: number][]): number
   return behind.length >= MIN_SECONDS_BEHIND && allMissed > tolerance * allPlanned + 1 ? allMissed : 0;
 }
 
-/** The causes that are known to hold now come before those that the run has met at some time. */
+/** Returns the likeliest cause. Current causes are checked before those that occurred at any time during the run. */
 function whyAgentsAreSilent(summary: Summary, points: readonly SeriesPoint[]): string {
   const { agents, zones = {}, failures = [], unready = [], series } = summary;
   const emptyZone = Object.keys(zones).find((zone) => zones[zone]!.withoutAgents);

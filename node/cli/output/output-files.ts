@@ -1,5 +1,4 @@
-// Checks the destinations of a command's outputs before it starts, and writes to each of them whatever happens to the
-// others.
+// Checks a command's output files before it starts, and later writes each of them even if another one fails.
 
 import { type BigIntStats, fstatSync, statSync } from "node:fs";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
@@ -9,12 +8,12 @@ import { decodeText } from "../../common/text-encoding.ts";
 import { headOf } from "../../loader/files/bounded-file.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
 
-/** Swarm keys and operator keys show what they are within this many bytes. */
+/** A swarm key or operator key file can be recognised from this many bytes at its start. */
 const KEY_HEAD_BYTES = 512;
 const KEY_HEAD = /^(\/key\/swarm\/psk\/|-----BEGIN [A-Z ]*PRIVATE KEY-----)/m;
 
 export interface OutputFile {
-  /** This is the option that asks for the output, such as `--json`. */
+  /** The option that requested the output, such as `--json`. */
   readonly flag: string;
   /** `-` means stdout. */
   readonly file: string;
@@ -60,7 +59,7 @@ export function checkFiles(outputs: readonly OutputFile[], inputs: readonly stri
   }
 }
 
-/** Describes what writing to a destination would destroy, or returns null if that is at most an earlier result. */
+/** Returns a description of the file that writing would destroy, or null if writing is safe. */
 function overwritten(
   { path, stats }: Destination,
   inputs: readonly string[],
@@ -85,7 +84,7 @@ function isKey(path: string): boolean {
   }
 }
 
-/** Describes a file or an open descriptor. A name that leads nowhere, such as a URL, has no description. */
+/** Returns the stats of a file or descriptor, or undefined for a name that is not a file, such as a URL. */
 function statsOf(file: string | number): BigIntStats | undefined {
   try {
     return typeof file === "number" ? fstatSync(file, { bigint: true }) : statSync(file, { bigint: true });
@@ -99,9 +98,9 @@ function isSameFile(a: BigIntStats | undefined, b: BigIntStats | undefined): boo
 }
 
 /**
- * Attempts every output, and calls `printText` for the text that the user reads. Ordinary files come first, because a
- * stream waits for its reader, possibly forever. With `onFailures`, the outputs can tell of each other's failures: it is
- * called when there are new ones, and the ordinary files are then rendered and written again.
+ * Writes every output, and calls `printText` to print the text summary. Regular files come first, because a pipe may
+ * block forever. After new failures, `onFailures` is called and the regular files are written again, so that they can
+ * mention those failures.
  * @throws LoadswarmError OUTPUT_FAILED, which names every output that failed
  */
 export async function writeFiles(

@@ -26,11 +26,11 @@ export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCell
   readonly "summary-mode"?: string;
   /** The text summary is left out if this is false. */
   readonly hasText?: boolean;
-  /** The line of the verdict is printed even without the text summary, as the end of another tool's own. */
+  /** If true, the verdict line is printed even without our text summary, to end another tool's summary. */
   readonly endsWithVerdict?: boolean;
-  /** An empty line sets the text summary off from the progress display above it. */
+  /** If true, an empty line separates the text summary from the progress display above it. */
   readonly followsProgress?: boolean;
-  /** If true, the exit code of the command is not that of the run, so an output that fails leaves the verdict alone. */
+  /** If true, a failed output does not change the run's verdict. For commands whose exit code is not the run's. */
   readonly keepsVerdict?: boolean;
 }
 
@@ -76,7 +76,7 @@ export function checkOutputs(options: OutputOptions, inputs: readonly string[], 
   return text;
 }
 
-/** Returns the summary with the outcome of a command that ends with an error of its own after the run. */
+/** Returns the summary marked as failed, for an error that the command meets after the run has ended. */
 export function failedBy(summary: Summary, messages: readonly string[], exitCode: number = EXIT.internal): Summary {
   const reasons = [...messages, ...(summary.outcome?.reasons ?? [])];
   return { ...summary, outcome: { result: "failed", exitCode, reasons } };
@@ -112,12 +112,12 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   };
   const printAll = (): void => {
     if (options.hasText === false && mode !== "disabled") {
-      // No other tool's summary has zones or traces. A program may read it from stdout, unless our verdict ends it.
+      // Other tools' summaries lack zones and traces, so add them. Use stderr where a program may be parsing stdout.
       const stream = options.endsWithVerdict ? text : io.stderr;
       const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll });
       if (table !== "") unguarded(stream).write(`\n${table}`);
     }
-    // Without the text summary, nothing else would say why the command exits as it does.
+    // If no text summary shows the reasons for the exit code, print them to stderr.
     const hasLine = mode !== "disabled" && (options.hasText !== false || options.endsWithVerdict === true);
     const isSaid = hasLine && (options.hasText !== false || !verdictOf(summary).isShortened);
     const reasons = isSaid || options.keepsVerdict ? "" : reasonsText(summary);
@@ -126,7 +126,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   };
   const onFailures = (messages: readonly string[]): void => {
     summary = failedBy(ofRun, messages);
-    // A pipe or a device is written after the text, so its failure needs a new last line.
+    // Pipes and devices are written after the text summary. If one fails, print the changed verdict line again.
     if (isPrinted) printText(false);
   };
   await writeFiles(outputs, printAll, io, options.keepsVerdict ? undefined : onFailures);

@@ -13,7 +13,7 @@ import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
-/** A poll may come this much too early for a line, which would otherwise wait for the next poll. */
+/** A line is printed even if the poll comes this much too early. Otherwise it would wait for the next poll. */
 const EARLY_MS = 50;
 
 /** The time and the live figures take this many rows below the bars. */
@@ -60,7 +60,7 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
   return new BarProgress(bars, stream, lines, wantsColour(stream, io.env));
 }
 
-/** Another tool's display has no place for the reason why load is missing, so each new reason becomes a note. */
+/** Wraps another tool's progress display, which cannot show why load is missing, and prints each new reason as a note. */
 export function withShortfallNotes(progress: Progress): Progress {
   const shortfall = new LiveShortfall();
   const said = new Set<string>();
@@ -81,10 +81,7 @@ export function withShortfallNotes(progress: Progress): Progress {
 class BarProgress implements Progress {
   readonly #bars: MultiBar;
   readonly #stream: Io["stdout"];
-  /**
-   * Progress falls back to lines if the bars do not fit the terminal, whose cursor cannot reach rows that have scrolled
-   * off.
-   */
+  /** The fallback for bars that do not fit the terminal, since the cursor cannot reach rows that have scrolled off. */
   readonly #lines: LineProgress;
   readonly #byScenario = new Map<string, SingleBar>();
   readonly #figures: SingleBar[] = [];
@@ -163,7 +160,7 @@ class LineProgress implements Progress {
   readonly #everyMs: number;
   readonly #shortfall = new LiveShortfall();
   #lastMs = Number.NEGATIVE_INFINITY;
-  /** A change of the state, the conditions or the reason for missing load is printed at once. */
+  /** The state, conditions and reason for missing load in the last line. A change is printed at once. */
   #lastStatus: string | null = null;
   #isRunning = false;
 

@@ -16,11 +16,11 @@ import { warn } from "../warnings.ts";
 
 type Hosts = Pick<Plan, "targets" | "proxy" | "proxies" | "observe" | "hosts">;
 
-/** An allow-list replaces the default, so loopback is listed beside the hosts that the user did not give as a flag. */
+/** An allow-list replaces the default of loopback only, so these are added to remembered or confirmed hosts. */
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 
 /**
- * Returns the entries for the allow-list of a run on this machine. A list that the user gave is final.
+ * Returns the allow-list for a run on this machine. If the user gave --allow-target, nothing is added to it.
  * @throws LoadswarmError TARGET_REFUSED with the flag to add, if a target is not allowed and nobody confirms it
  */
 export async function allowedTargets(plan: Hosts, given: readonly string[], io: Io): Promise<readonly string[]> {
@@ -42,7 +42,7 @@ export async function allowedTargets(plan: Hosts, given: readonly string[], io: 
   return [...LOOPBACK, ...remembered, ...missing];
 }
 
-/** Returns the hosts that agents connect to. One that `hosts` may map to another address is left to the agents. */
+/** Returns the hosts that agents connect to. If `hosts` may remap the targets, the agents check those themselves. */
 function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
@@ -50,7 +50,7 @@ function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   return [...new Set([...names, ...ofProxies])];
 }
 
-/** Returns the hosts that the list refuses and that an entry could allow. A name that does not resolve fails later. */
+/** Returns the hosts that `allow` blocks but would permit if they were added. An unresolvable name fails later. */
 async function notAllowed(hosts: readonly string[], allow: readonly string[]): Promise<string[]> {
   const guard = new TargetGuard(allow.length === 0 ? { loopbackOnly: true } : { allow });
   const isBlocked = (by: TargetGuard, host: string): Promise<boolean> =>

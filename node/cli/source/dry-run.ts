@@ -9,7 +9,7 @@ import type { SourceValues } from "../../loader/options/source-options.ts";
 import { maskText, maskUrl } from "../../plan/syntax/secrets.ts";
 import { loadSource } from "./load-source.ts";
 
-/** For a URL it also prints the plan, which is a start for a file. */
+/** For a URL, this also prints the generated plan, as a starting point for a plan file. */
 export async function dryRun(
   source: string,
   values: SourceValues,

@@ -8,7 +8,7 @@ import type { OutChoice } from "../hooks.ts";
 import { toolOf } from "../tools.ts";
 import { warn } from "../warnings.ts";
 
-/** The plan that it returns must be published in place of `loaded`. @throws LoadswarmError USAGE or CONFIG_INVALID */
+/** The caller must publish the returned plan in place of `loaded`. @throws LoadswarmError USAGE or CONFIG_INVALID */
 export async function followerOf<L extends LoadedPlan>(
   loaded: L,
   choice: OutChoice,
@@ -23,7 +23,7 @@ export async function followerOf<L extends LoadedPlan>(
   return { loaded, ...(await follower(options, io)) };
 }
 
-/** Tells the user if the test needs something of a follower, which this command will not do. */
+/** Warns if the test only works fully while a command follows the run, which this command will not do. */
 export function warnIfUnfollowed(loaded: LoadedPlan, io: Io): void {
   const warning = toolOf(loaded.plan).hooks?.().unfollowedWarning?.(loaded) ?? null;
   if (warning !== null) warn(warning, io);

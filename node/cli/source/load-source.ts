@@ -1,4 +1,4 @@
-// Loads what a command was given to run, and words the loader's diagnostics for a terminal.
+// Loads the test that a command was given, and formats the loader's diagnostics for a terminal.
 
 import { PlacedError, type PlanDiagnostic } from "../../common/diagnostic.ts";
 import { FlagError, LoadswarmError } from "../../common/errors.ts";
@@ -31,7 +31,7 @@ export async function loadAndWarn(
   return result;
 }
 
-/** Returns the error with which a command ends. */
+/** Converts a failed load into the error that the command throws. */
 export function errorOf({ diagnostics, cause }: LoadResult & { ok: false }): LoadswarmError {
   const errors = diagnostics.filter(({ severity }) => severity === "error");
   const { code = "PLAN_INVALID", file = "", line, column = 1, path, message, hint } = errors[0]!;

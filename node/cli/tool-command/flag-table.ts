@@ -13,16 +13,16 @@ interface Spelling {
   readonly short?: string;
   /** The placeholder for the flag's value. A flag without one is a switch. */
   readonly value?: string;
-  /** The flag has this value unless `=` gives it another, and never takes the next argument. */
+  /** The value if the flag is given without `=`. Such a flag never consumes the next argument. */
   readonly bare?: string;
 }
 
-/** A flag is honoured and has a help, or says why it has no effect, or says why it is refused and what to do instead. */
+/** Another tool's flag. It is supported (`help`), ignored with a warning (`noEffect`) or an error (`refused`). */
 export type PeerFlag = Spelling &
   ({ readonly help: string } | { readonly noEffect: string } | { readonly refused: string });
 
 export interface PeerArguments {
-  /** The values of each flag that is honoured, in their order. A switch has `true` or `false`. */
+  /** The values of each supported flag, in the order given. A switch has the value "true" or "false". */
   readonly given: ReadonlyMap<string, readonly string[]>;
   readonly positionals: readonly string[];
 }
@@ -44,7 +44,7 @@ export function parseFlags(
       return [name, { type, ...(short === undefined ? {} : { short }) }] as const;
     }),
   );
-  // Node would take the `=` of `-u=5` for a part of the value.
+  // Rewrite `-u=5` to its long form, because Node's parser would keep the `=` as part of the value.
   const args = argv.map((word) => {
     const flag = /^-\w=/.test(word) ? flags.find(({ short }) => short === word[1]) : undefined;
     return flag === undefined ? word : `--${flag.name}${word.slice(2)}`;

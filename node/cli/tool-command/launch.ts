@@ -4,7 +4,7 @@ import type { Io } from "../../common/io.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import type { Destination } from "./swarm-flags.ts";
 
-/** These are the options of `run` and `publish` that the tool's flags stand for. */
+/** The tool's flags, translated into options of `run` and `publish`. */
 export type Translated = Partial<Invocation<"run">["values"] & Invocation<"publish">["values"]>;
 
 /** Resolves to the exit code. */

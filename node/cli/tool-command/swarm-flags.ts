@@ -28,7 +28,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   DRY_RUN,
 ];
 
-/** Says where a test runs, with the values that the command for that place would have. */
+/** The command that will run the test (`run` here, `publish` on a swarm), with its option values. */
 export type Destination =
   | { readonly command: "run"; readonly values: Invocation<"run">["values"] }
   | { readonly command: "publish"; readonly values: Invocation<"publish">["values"] };

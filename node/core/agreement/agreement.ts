@@ -33,7 +33,7 @@ import { Liveness } from "./lease/liveness.ts";
 import { stripeOfShare } from "./lease/share.ts";
 import { type Step, Timeline } from "./lease/timeline.ts";
 
-/** This shared empty list stands in for an absent list of a frame, which avoids an allocation for each one. */
+/** A shared default for lists that a frame omits, which avoids allocating an empty array for every frame. */
 const EMPTY_LIST: readonly never[] = [];
 
 /** Combines the consensus, failure detection and lease state that one agent keeps for one lineage. */
@@ -60,9 +60,9 @@ export class Agreement {
   #commits: Commit[] = [];
   readonly #adopted: Adopted[] = [];
   #window = Number.NEGATIVE_INFINITY;
-  /** This is the window of this agent's last heartbeat, or the one in which it adopted the view if that is later. */
+  /** The window of this agent's last heartbeat, or the window in which it adopted the view if that is later. */
   #sentWindow: number;
-  /** These are the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
+  /** The timeout factor that this agent requests for its lack of CPU, and whether any of its runs needs a lease. */
   #ownSlowdown = 1;
   #needsLease = false;
   /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
@@ -71,7 +71,7 @@ export class Agreement {
   #isStale = true;
   /** This agent's position in the current view, or -1 while it is not a member. */
   #position: number;
-  /** This agent votes for the newest of these dead agents in any view that lists one of them and not itself. */
+  /** Dead agents that this agent replaced by restarting. Until it is a member, it votes in place of the newest one. */
   #predecessors: readonly MemberId[] = [];
   /** No turn is needed before this swarm time unless new input arrives. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
@@ -111,7 +111,7 @@ export class Agreement {
     return this.chain.current;
   }
 
-  /** This is the newest window in which a quorum has renewed this agent's lease. */
+  /** The newest window in which a quorum has renewed this agent's lease. */
   get majorityWindow(): number {
     return this.#lease.majorityWindow;
   }
@@ -124,7 +124,7 @@ export class Agreement {
     return this.#predecessors;
   }
 
-  /** Takes over the vote of this agent's predecessors. `promises` are null if they have not voted in the current view. */
+  /** After a restart, votes in place of the dead `predecessors`. `promises` is null if they cast no vote in this view. */
   resume(predecessors: readonly MemberId[], promises: Promises | null): void {
     this.#predecessors = predecessors;
     this.#ballots.resume(this.#votingPosition(), promises ?? undefined);
@@ -149,14 +149,14 @@ export class Agreement {
     return hasUpdates || this.#dependsOnShortLease(nowMs) || this.idleMode.isActivating(nowMs);
   }
 
-  /** The short lease needs quick heartbeats. A swarm that is short of CPU cannot afford them unless its load does. */
+  /** Returns true if the short lease applies and needs quick heartbeats. During a CPU shortage, only if a run needs it. */
   #dependsOnShortLease(nowMs: number): boolean {
     const window = windowOf(nowMs);
     if (!this.#lease.isShort(window)) return false;
     return !this.slowdown.isActive || (this.#needsLease && window > this.slowdown.longLeaseUntil);
   }
 
-  /** Records the factor that this agent's own lateness asks for, and whether it has a run that needs a lease. */
+  /** Records the timeout factor that this agent requests for its lack of CPU, and whether any of its runs needs a lease. */
   setDemands(ownSlowdown: number, needsLease: boolean, nowMs: number): void {
     this.#ownSlowdown = ownSlowdown;
     this.#needsLease = needsLease;
@@ -195,8 +195,8 @@ export class Agreement {
   }
 
   /**
-   * Returns what users are told about the quorum. It differs from `hasLease` in that it stays true while heartbeats are
-   * not expected yet, as in idle mode, just after it, and while this agent joins a swarm that is well.
+   * Returns the quorum status that users see. Unlike `hasLease`, it stays true while heartbeats are not expected yet:
+   * in idle mode, just after idle mode, and while this agent is joining a healthy swarm.
    */
   hasQuorum(nowMs: number): boolean {
     if (!this.#expectsHeartbeats(nowMs) || this.hasLease(nowMs)) return true;
@@ -211,7 +211,7 @@ export class Agreement {
       .map((position) => this.view.memberAt(position).id);
   }
 
-  /** A failure ends idle mode, so that hides no loss for long. A newcomer hears heartbeats late, and gets more time. */
+  /** False in idle mode, which any failure soon ends, and for most joining agents, which receive heartbeats late. */
   #expectsHeartbeats(nowMs: number): boolean {
     if (this.idleMode.isIdle(nowMs)) return false;
     if (this.chain.remembers(this.#self) || this.#votingPosition() >= 0) return true;
@@ -242,7 +242,7 @@ export class Agreement {
     return stripeOfShare(this.#self, this.#timeline.at(nowMs)).width;
   }
 
-  /** Returns the newest view in effect that this agent does not wait to grow into, or null if there is none yet. */
+  /** Returns the newest view in effect, or an older one while this agent waits to take over load. Null if there is none. */
   followed(nowMs: number): AgreedView | null {
     return this.#timeline.at(nowMs).followed;
   }
@@ -252,7 +252,7 @@ export class Agreement {
     return this.#timeline.at(nowMs).holders.some((holder) => holder.id === id);
   }
 
-  /** Returns since when no other member can have taken over a part of what the segments give this agent. */
+  /** Returns the swarm time since which `segments()` is reliable, meaning that no other member took over part of it. */
   shareKeptSinceMs(): number {
     return this.#timeline.keptSinceMs;
   }
@@ -279,7 +279,7 @@ export class Agreement {
     return position >= 0 && has(this.#suspicions.excluded(), position);
   }
 
-  /** Returns the observed members whose silence has exceeded the timeout, whether or not this agent suspects them. */
+  /** Returns the monitored members that have been silent beyond the timeout, whether or not this agent suspects them. */
   unheard(nowMs: number): MemberId[] {
     return this.#failureDetector.unheard(nowMs);
   }
@@ -332,9 +332,9 @@ export class Agreement {
     if (this.#acks.noteReported(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
   }
 
-  /** Records that a restarted agent has proved that this one is dead. */
+  /** Records that the member `id` is dead, as proved by the restarted agent that replaced it. */
   noteDead(id: MemberId, nowMs: number): void {
-    // A child process may outlive its agent, and send until the last deadline that it was given.
+    // The dead agent's child processes may keep sending load until the last lease deadline that they were given.
     const untilWindow = Math.max(windowOf(nowMs + LEASE_RENEWAL_MS), this.slowdown.longLeaseUntil);
     if (this.#acks.noteDead(id, untilWindow)) this.#isStale = true;
   }
@@ -359,7 +359,7 @@ export class Agreement {
     if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#sendHeartbeat();
     this.#isStale = false;
     this.#decide(window, nowMs);
-    // Leases end at the start of a window, so the barrier is evaluated for the next window.
+    // Leases end on window boundaries, so check which leases will have ended by the next window.
     this.#handoffBarrier.observe(window + 1, nowMs, this.slowdown.longLeaseUntil);
     const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#handoffBarrier.holders(view, at));
     this.#nextTurnMs = Math.min(
@@ -388,8 +388,8 @@ export class Agreement {
   }
 
   /**
-   * Returns true while a small swarm with a run carries out a join, a leave or a new weight, until that view takes effect.
-   * It is false while a member is excluded.
+   * Returns true while a join, leave or weight change is pending in a small swarm that has a run, until the new view
+   * takes effect. Returns false while any member is excluded.
    */
   isMovingShares(nowMs: number): boolean {
     if (!this.#needsLease || this.view.size > MAX_HURRIED_MEMBERS) return false;
@@ -480,7 +480,7 @@ export class Agreement {
     this.#heartbeatDebounce.setPending(null);
     if (this.#position < 0 || this.#ballots.isBound(this.#window)) return;
     const terms = this.#terms();
-    // Late members skip different windows, so no single window would have a quorum unless they make up for those.
+    // During a CPU shortage, also send the heartbeats of skipped windows. Otherwise no window might reach a quorum.
     const missed = this.slowdown.isActive ? Math.min(LEASE_WINDOWS, this.#window - this.#sentWindow - 1) : 0;
     for (let window = this.#window - Math.max(0, missed); window <= this.#window; window++) {
       if (window < this.#window && !this.idleMode.isHeartbeatWindow(window)) continue;
@@ -534,7 +534,7 @@ export class Agreement {
     }
   }
 
-  /** The next view may need this agent for its quorum too, so it gives up a predecessor's vote only for one of its own. */
+  /** A restarted agent votes to remove its predecessor only if the change also admits it, since a quorum may need it. */
   #keepsVote({ removed, added }: ViewChange, voter: number): boolean {
     if (voter === this.#position || this.#requests.isLeaving(this.#self)) return true;
     return !removed.includes(voter) || added.some(({ id }) => id === this.#self);

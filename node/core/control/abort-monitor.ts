@@ -17,7 +17,7 @@ export class AbortMonitor {
   readonly #self: MemberId;
   readonly #runs: Runs;
   readonly #membership: Membership;
-  /** This maps each run to the swarm time of this agent's next check. */
+  /** For each run, the swarm time of this agent's next check. */
   readonly #nextCheckMs = new Map<RunId, number>();
 
   constructor(self: MemberId, runs: Runs, membership: Membership) {

@@ -17,8 +17,8 @@ import { Decisions } from "./decisions.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
 /**
- * The engine still sends an arrival that is due at the instant when its lease ends, which is when the next owner's share may
- * begin. So it is told of an end that is earlier by more than the rounding of its clock.
+ * The engine's lease ends this much earlier than the real one, which is more than its clock's rounding. The engine
+ * still sends an arrival that is due exactly at the lease's end, and the next owner may send that arrival too.
  */
 const LEASE_MARGIN_MS = 0.01;
 
@@ -30,12 +30,12 @@ export class Assignments {
   readonly #membership: Membership;
   readonly #leaving: GracefulLeave;
   readonly #segmentsOf: (run: RunRecord) => Segment[] | null;
-  /** This is the end of the lease last sent to the load engine, in local time. */
+  /** The end of the lease that was last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
-  /** The lease was last checked at this swarm time, and its renewal needs a quorum of heartbeats from this window on. */
+  /** When the lease was last checked (swarm time), and the oldest window whose quorum of heartbeats may extend it. */
   #checkedMs = Number.POSITIVE_INFINITY;
   #neededWindow = Number.NEGATIVE_INFINITY;
-  /** An engine that has begun a run keeps its start, even if an earlier one wins later. These are the starts that it has. */
+  /** The start time that the engine was given for each run. Once a run has begun, the engine cannot change that time. */
   readonly #startsMs = new Map<RunId, number>();
 
   /** `segmentsOf` returns this agent's share of a run, or null while it is not ready for the run. */
@@ -78,8 +78,8 @@ export class Assignments {
       if (merged === null) continue;
       if (nowMs < (this.#startsMs.get(record.spec.id) ?? nowMs)) this.#startsMs.delete(record.spec.id);
       changed.push(merged);
-      // The sender lacks the stop or has another time for it. It needs a direct reply, because the forwarding below
-      // skips the sender.
+      // The sender has missed that the run was stopped, or has another stop time. Reply directly, because the
+      // forwarding below skips the sender.
       if (merged.control.stopAtMs !== null && received.control.stopAtMs !== merged.control.stopAtMs)
         this.#out.send(from, { runs: [merged] });
       // The run continues in another lineage, so this agent's assignment ends now.
@@ -155,7 +155,7 @@ export class Assignments {
     const until = knowsTime
       ? Math.max(agreement.leaseUntilMs(nowMs) - LEASE_MARGIN_MS, this.#leaving.drainsUntilMs(nowMs))
       : Number.NEGATIVE_INFINITY;
-    // After a stall, a change of the rate may wait in frames that are still unread. Recent heartbeats come behind it.
+    // After a stall, wait for fresh heartbeats. Any rate change among the unread frames is then processed first.
     const hasStalled = nowMs > this.#checkedMs + LEASE_RENEWAL_MS;
     this.#neededWindow = Math.min(windowOf(nowMs) - 1, hasStalled ? Number.POSITIVE_INFINITY : this.#neededWindow);
     this.#checkedMs = nowMs;
@@ -175,7 +175,7 @@ export class Assignments {
     const share = this.#segmentsOf(run);
     if (share === null) return;
     const own = this.decisions.narrowed(run, share);
-    // An engine with a later start reaches each arrival later than the others, who may have sent it before a share moved.
+    // If this engine started late, delay its takeovers by that lag, or it would repeat arrivals that others have sent.
     const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
     const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;
     assertWithin(segments, share);
@@ -207,7 +207,7 @@ export class Assignments {
   }
 }
 
-/** The first segment also covers all earlier times, so its own time may be the later one after swarm time has stepped back. */
+/** The first segment is exempt from the order check, because its time may be later after swarm time has jumped back. */
 function assertWithin(segments: readonly Segment[], share: readonly Segment[]): void {
   segments.forEach(({ fromMs, stripe }, i) => {
     assert(i < 2 || segments[i - 1]!.fromMs <= fromMs, "the segments of an assignment go forward in time");

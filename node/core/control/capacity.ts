@@ -16,14 +16,14 @@ interface Counted {
   readonly late: number;
 }
 
-/** These are the totals of one run up to which its reports have been evaluated. */
+/** A run's totals at the last report that was evaluated. */
 interface Seen extends Counted {
   readonly atMs: number;
-  /** This counts consecutive reports in which too many arrivals were late. */
+  /** The number of consecutive reports in which too many arrivals were late. */
   bad: number;
 }
 
-/** This records the weight, share and members from just before the weight was lowered. */
+/** The weight, share and members from just before the weight was lowered. */
 interface Before {
   readonly weight: number;
   readonly share: number;
@@ -33,7 +33,7 @@ interface Before {
 
 export class Capacity {
   readonly #self: MemberId;
-  /** This is the agent's initial weight, which is also its maximum. */
+  /** The agent's initial weight, which is also its maximum. */
   readonly #fullWeight: number;
   #weight: number;
   readonly #seen = new Map<RunId, Seen>();
@@ -43,7 +43,7 @@ export class Capacity {
   /** The ceiling is the last weight that overloaded the agent. It is not tried again before `#ceilingUntilMs`. */
   #ceiling = Number.POSITIVE_INFINITY;
   #ceilingUntilMs = Number.NEGATIVE_INFINITY;
-  /** This holds the state before the last weight change if that was a decrease, and null otherwise. */
+  /** The state before the last weight change if that was a decrease, and otherwise null. */
   #before: Before | null = null;
 
   constructor(self: MemberId, weight: number) {
@@ -122,8 +122,9 @@ export class Capacity {
 }
 
 /**
- * Returns the factor for a weight that leaves about the fraction `kept` of a share. The total falls with the weight, so an
- * agent that outweighs all others must lower it much further. The others do not, because they may all be saturated.
+ * Returns the factor that reduces this agent's share to about `kept` of its size. Lowering a weight also lowers the
+ * total, so an agent with over half of the load needs a smaller factor. Other agents use `kept`, since all may be
+ * saturated.
  */
 function weightFactor(kept: number, share: number): number {
   return share <= 0.5 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);

@@ -1,8 +1,8 @@
-// Follows each change of a run's rate or absences until every member with a share has it or has lost its lease, so that
-// no arrival is sent twice however late the change arrives.
+// Makes sure that no arrival is sent twice when members learn late of a "decision": a change of a run's rate, or of
+// which members take part. Each decision is tracked until every member with load has it or has lost its lease.
 //
-// A change is a decision in the run's record. Members gossip receipts, which say by when each had it, and leave out every
-// stripe that another may have used without it (misses.ts).
+// Decisions are stored in the run's record. Members gossip receipts, which say by when each of them knew a decision,
+// and skip every stripe that another member may have used before it knew (misses.ts).
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
@@ -20,14 +20,14 @@ import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircl
 import { Receipts } from "./receipts.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** New receipts are forwarded together at this interval. They should cross the swarm in the second before a decision applies. */
+/** New receipts are batched for this long. They should reach all members in the second before a decision applies. */
 const BATCH_MS = 40;
 
 export interface Deps {
   readonly out: Outbox;
   readonly runs: Runs;
   readonly membership: Membership;
-  /** Gives the load engine its assignment of a run anew. */
+  /** Sends the load engine a new assignment for the run. */
   reassign(run: RunRecord): void;
   /** Merges and announces a change of a run. */
   change(run: RunRecord, nowMs: number): void;
@@ -35,7 +35,7 @@ export interface Deps {
 
 interface Tracked {
   readonly receipts: Receipts;
-  /** These go back to when the decision arrived, which the agreement's own steps do not. */
+  /** This agent's shares since the decision arrived. They are copied because `Agreement` soon forgets old steps. */
   steps: readonly Step[];
   hasQuorum: boolean;
 }
@@ -51,13 +51,13 @@ export class Decisions {
     this.#deps = deps;
   }
 
-  /** Returns the part of this agent's share that no member can have sent for lack of a decision. */
+  /** Returns `segments` without the arrivals that a member may have sent because it missed a decision. */
   narrowed(run: RunRecord, segments: Segment[]): Segment[] {
     const misses = (run.control.decisions ?? []).flatMap((one) => untilCaughtUp(run, one, this.#missesOf(run, one)));
     return withoutMisses(segments, misses, this.#restarted.has(run.spec.id) ? null : this.#deps.membership.own().id);
   }
 
-  /** Notes that the engine's process has died. The next one does not know which numbers it had reached. */
+  /** Records that the engine's process has died. Its replacement does not know which arrivals were already sent. */
   engineDied(run: RunRecord): void {
     if (!run.spec.plan.scenarios.some(({ executor }) => "curve" in executor)) return;
     this.#restarted.add(run.spec.id);
@@ -68,7 +68,7 @@ export class Decisions {
     this.#restarted.delete(run);
   }
 
-  /** Takes the receipts of a frame. New ones need work, because they must be forwarded. */
+  /** Merges the receipts in a frame. Returns "needsWork" if any are new, because those must be forwarded. */
   hear({ receipts }: Frame, from: MemberId, nowMs: number): Heard {
     const { chain } = this.#deps.membership.agreement;
     if (receipts === undefined || !chain.remembers(from)) return "routine";
@@ -79,8 +79,8 @@ export class Decisions {
   }
 
   /**
-   * Sends a new peer the decisions that it may lack. Later ones are forwarded at once, so a heartbeat that lets it take over
-   * a stripe never overtakes a decision that the heartbeat's sender had.
+   * Sends a new peer the decisions that it may lack. Later decisions are forwarded at once. So a peer always has a
+   * member's decisions before it gets the heartbeat that lets it take over load from that member.
    */
   linkUp(peer: MemberId, nowMs: number): void {
     const { out, runs, membership } = this.#deps;
@@ -96,7 +96,7 @@ export class Decisions {
 
   turn(nowMs: number): void {
     const { runs, reassign } = this.#deps;
-    // Swarm time steps back if the agent follows another lineage.
+    // Swarm time can jump back when the agent joins another swarm.
     this.#sentMs = Math.min(this.#sentMs, nowMs);
     if (nowMs < this.nextMs()) return;
     const open = runs
@@ -113,7 +113,7 @@ export class Decisions {
     for (const run of open) if (!this.#close(run, nowMs) && hasNews) reassign(run);
   }
 
-  /** Starts to follow a run's open decisions. An agent that is not ready acknowledges them too. */
+  /** Starts tracking a run's unsettled decisions. An agent acknowledges them even if it is not ready for the run. */
   follow(run: RunRecord): void {
     for (const decision of run.control.decisions?.filter(isOpen) ?? []) this.#track(run, decision);
   }
@@ -136,7 +136,7 @@ export class Decisions {
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
     const zoning = zoningOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
-    // The members that take over from this agent may never hear of the decision, so it must not take more because of it.
+    // Until a quorum has the decision, do not send more because of it: a member that takes over might not know of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);
     return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map(), zoning);
   }
@@ -154,14 +154,14 @@ export class Decisions {
     this.#hasNews = false;
     while (all.length > 0) {
       const frame = { receipts: all.splice(0, MAX_RECEIPTS) };
-      // The share of an excluded member may be taken over by one that does not have the decision yet.
+      // Skip excluded members, because a member that does not have the decision yet may take over their load.
       for (const peer of out.links) if (!agreement.isExcluded(peer)) out.send(peer, frame);
     }
   }
 
   /**
-   * Writes the final misses into the run's record, for agents that come later. The oldest member does that, because it has
-   * seen the most views. Returns true if the run has changed.
+   * Stores the final list of skipped stripes in the run's record, for agents that join later. Only the oldest member
+   * does so, because it has seen the most views. Returns true if the run has changed.
    */
   #close(run: RunRecord, nowMs: number): boolean {
     const { membership, change } = this.#deps;

@@ -17,7 +17,7 @@ import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** An engine that has sent anything has reported within this time of a run's start. */
+/** If an engine has sent any load, its first report arrives within this time after the run's start. */
 const FIRST_REPORT_MS = 2500;
 
 export class GracefulLeave {
@@ -57,7 +57,7 @@ export class GracefulLeave {
     return isAgreed ? this.#atMs + DRAIN_MS : Number.NEGATIVE_INFINITY;
   }
 
-  /** Advances the leave. Returns true exactly once, when the agent may exit. It waits for `isHandedOver` as for its iterations. */
+  /** Advances the leave. Returns true once, when the agent may exit. `isHandedOver` delays that up to the drain time. */
   turn(nowMs: number, isHandedOver = (): boolean => true): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);
@@ -91,8 +91,8 @@ export class GracefulLeave {
   }
 
   /**
-   * A vote may be about to admit an agent that has asked to join, and the share that it then gets would be missing. An agent
-   * that has only just started may be the only one that knows a run, and may not have reached its peers yet.
+   * Returns true if the leave should wait briefly. A pending vote may still admit this agent and give it load that
+   * nobody would send. Or the agent has just started, and may be the only one that knows a run.
    */
   #isStillJoining(nowMs: number): boolean {
     const { agreement, hasRequestedJoin } = this.#membership;
@@ -102,8 +102,8 @@ export class GracefulLeave {
   }
 
   /**
-   * The first of two members is a quorum by itself, so it may be the only one that knows the view without it. If it exited,
-   * the other would never have a quorum again, and would not found a new lineage while a run is active.
+   * Returns true until a quorum has adopted the view without this agent. In a swarm of two, the first member is a
+   * quorum alone, so it may be the only one that knows that view. If it exited, the other would never regain a quorum.
    */
   #awaitsAdoption(nowMs: number): boolean {
     if (this.#isAdopted || nowMs >= this.#begunMs + LEAVE_ADOPTION_MS) return false;
@@ -123,8 +123,8 @@ export class GracefulLeave {
         .filter((run) => this.#runs.isOurs(run) && this.#results.hasReported(run.spec.id, id))
         .every((run) => this.#results.isDone(run.spec.id, id));
     if (!isHandedOver()) return false;
-    // This agent took part even in a run that was stopped before its first report. A stop from just before the start may
-    // have arrived after the first arrivals.
+    // A run that was stopped before its first report may still have sent load. That holds even for a stop time just
+    // before the start, because the stop may have arrived late.
     const mayHaveSent = (run: RunRecord): boolean =>
       endAtMs(run) > run.control.startAtMs! || nowMs < run.control.startAtMs! + FIRST_REPORT_MS;
     const tookPart = (run: RunRecord): boolean => this.#runs.isOurs(run) && endAtMs(run) > fromMs && mayHaveSent(run);

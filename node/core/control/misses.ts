@@ -1,7 +1,8 @@
-// Finds what members may send because they have missed a decision, and leaves that out of this agent's share.
+// Computes the arrivals that members may send because they missed a decision, and removes those from this agent's
+// share.
 //
-// A member that has missed an absence uses another stripe than the others expect. One that has missed a change of the rate
-// uses its own stripe, but is ahead or behind in the numbers, which matters as soon as that stripe changes hands.
+// A member that missed a change in who takes part uses a different stripe than the others expect. A member that missed
+// a rate change is ahead or behind in the arrival numbers, which matters once another member takes over its stripe.
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { factorAt, factorsOf, scaled } from "../../plan/schedule/scaling.ts";
@@ -19,7 +20,7 @@ import { hash32 } from "../view/rings.ts";
 const NEVER = Number.POSITIVE_INFINITY;
 const WHOLE: Stripe = { low: 0, width: CIRCLE };
 
-/** From `fromMs` on, a member without the decision may differ from the others, and run at up to `maxFactor`. */
+/** A member that missed the decision may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
 interface Divergence {
   readonly fromMs: number;
   readonly maxFactor: number;
@@ -33,7 +34,7 @@ export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
   if (rate === undefined) return { fromMs: decision.fromMs, maxFactor: 0, mayRaise: false };
   const factors = scaling?.factors ?? [];
   const sinceMs = (atMs: number): number => Math.max(0, Math.ceil(atMs - startAtMs));
-  // A change replaces those that its author did not know, and the previous one if that had not begun.
+  // A rate change replaces earlier ones that its author had not seen, and the previous one if that had not begun yet.
   const replaced = decisions.filter((one) => {
     if (one === decision || one.rate === undefined) return false;
     if (one.decidedAtMs === rate.previousMs) return factorAt(factors, sinceMs(one.fromMs)) !== one.rate.factor;
@@ -44,7 +45,7 @@ export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
   return { fromMs, maxFactor: Math.max(...others), mayRaise: rate.factor > Math.min(...others) };
 }
 
-/** Returns true if a change of the rate has lost against a concurrent one, so that nothing is wrong with missing it. */
+/** Returns true if a concurrent rate change has won over this one, so that missing this one is harmless. */
 export function isOverruled({ control: { decisions = [] } }: RunRecord, decision: Decision): boolean {
   if (decision.rate === undefined) return false;
   const changes = decisions.filter(({ rate }) => rate !== undefined).reverse();
@@ -54,7 +55,7 @@ export function isOverruled({ control: { decisions = [] } }: RunRecord, decision
   return atMs !== decision.decidedAtMs;
 }
 
-/** Returns the stripes that members may use without a decision. `knownByMs` has the time by which each one had it. */
+/** Returns the stripes that members may use while they lack the decision. `knownByMs` says when each member had it. */
 export function missesOf(
   run: RunRecord,
   decision: Decision,
@@ -78,7 +79,8 @@ export function missesOf(
       for (const owner of unaware) {
         const stripe = isKnown ? stripeIn(owner.view, owner.id) : WHOLE;
         const key = `${owner.id} ${stripe.low} ${stripe.width}`;
-        // At a lower rate, a member begins a new stripe with numbers that the others have reached earlier.
+        // A member still at the old, lower rate lags, so it may repeat any arrival that others sent since the rate
+        // change.
         const fromMs = misses.get(key)?.fromMs ?? (decision.rate === undefined ? Math.floor(atMs) : firstMs);
         const untilMs = Math.ceil(Math.min(instants[i + 1] ?? NEVER, knownByMs.get(owner.id) ?? NEVER));
         if (stripe.width > 0) misses.set(key, { memberHash: hashOf(owner.id), stripe, fromMs, untilMs });
@@ -94,7 +96,7 @@ function absencesBefore(absences: readonly Absence[], decidedAtMs: number): Abse
     .map((one) => (one.untilMs - RETURN_LEAD_MS < decidedAtMs ? one : { ...one, untilMs: NEVER }));
 }
 
-/** Returns a miss that leaves no member any share. */
+/** Returns a miss that covers all arrivals, so that no member sends anything in that period. */
 export function wholeCircle(fromMs: number, untilMs: number): Miss {
   return { memberHash: 0, stripe: WHOLE, fromMs, untilMs };
 }
@@ -104,7 +106,7 @@ export function bounded(misses: readonly Miss[]): readonly Miss[] {
   return [misses.reduce((a, b) => wholeCircle(Math.min(a.fromMs, b.fromMs), Math.max(a.untilMs, b.untilMs)))];
 }
 
-/** Extends misses until the run has passed the numbers that a member at the former rate may have reached. */
+/** Extends each miss until the run has passed the arrival number that a member still at the old rate may have reached. */
 export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readonly Miss[]): readonly Miss[] {
   if (decision.rate === undefined || misses.length === 0) return misses;
   const [startAtMs, factors] = [startMsOf(run), run.control.scaling?.factors ?? []];
@@ -126,7 +128,7 @@ export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readon
   return misses.map((miss) => ({ ...miss, untilMs: endsMs.get(miss.untilMs)! }));
 }
 
-/** Returns segments without the stripes of the misses. The member `self` keeps a stripe that only it has used. */
+/** Removes the stripes of `misses` from `segments`. The member `self` keeps a stripe that no other member has used. */
 export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId | null): Segment[] {
   if (misses.length === 0) return segments;
   const ownHash = self === null ? null : hashOf(self);
@@ -134,7 +136,7 @@ export function withoutMisses(segments: Segment[], misses: readonly Miss[], self
   for (const atMs of instantsFrom(segments[0]!.fromMs, [...segments, ...misses])) {
     const current = misses.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
     const whole = stripeAt(segments, atMs);
-    // A load thread never repeats its own numbers. But the threads divide a stripe anew whenever it changes.
+    // Our own miss is harmless only while our stripe is unchanged, since each thread then knows what it has sent.
     const foreign = current.filter(({ memberHash, stripe }) => memberHash !== ownHash || !isSame(stripe, whole));
     const stripe = isSame(gapIn(whole, foreign), whole) ? whole : gapIn(whole, current);
     if (narrowed.length === 0 || !isSame(stripe, narrowed.at(-1)!.stripe)) narrowed.push({ fromMs: atMs, stripe });

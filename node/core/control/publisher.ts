@@ -33,8 +33,8 @@ export class Publisher {
   /**
    * Publishes a plan. Returns the new run, the matching run that already exists, or the reason for refusal.
    *
-   * `stays` is false if this agent is about to follow another lineage. The other members are then about to follow it
-   * too, and no member would be left to carry a run started here. The request has waited `waitedMs` for load threads.
+   * `stays` is false if this agent is about to join another swarm. The other members are then about to do the same, so
+   * nobody would be left to carry a run started here. `waitedMs` is how long the request waited for load threads.
    */
   publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const published = this.draft(input, nowMs, stays, waitedMs);
@@ -45,7 +45,8 @@ export class Publisher {
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const { plan, document, planHash, keyHash, permit, level } = input;
-    // A short wait is part of the lead, so it delays nothing. A long one shows a busy swarm, which needs the whole lead.
+    // Count a short wait towards the delay before the start. A long wait shows a busy swarm, which needs the full
+    // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
     const startAtMs = askedAtMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs, input.joins);
@@ -70,8 +71,8 @@ export class Publisher {
         ...(permit === undefined ? {} : { permit }),
         ...(level === undefined ? {} : { level }),
       },
-      // An agent that was never admitted cannot know whether any member remains in the lineage. It leaves the start to
-      // a member that sees a majority.
+      // An agent that was never admitted cannot know whether the swarm still has members. It sets no start time, and
+      // leaves that to a member that sees a majority.
       control:
         stays &&
         !this.#leavesAlone() &&
@@ -89,7 +90,7 @@ export class Publisher {
     const run = this.#runs.get(which);
     if (which !== "all" && run === undefined) return null;
     const found = run === undefined ? this.#runs.all() : [run];
-    // Another swarm's time may be behind or ahead. Its run ends when that swarm receives the stop (see `stoppedByNow`).
+    // Another swarm's clock may differ, so its run stops when that swarm receives this change (see `stoppedByNow`).
     const atMs = (one: RunRecord) => (this.#runs.isOurs(one) ? nowMs : endAtMs(one) - 1);
     return found
       .filter((one) => isActive(one, nowMs))
@@ -114,7 +115,7 @@ export class Publisher {
     // Without a majority, the members that generate the load would receive the change long after it was due.
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "noQuorum" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
-    // Factors that take effect before the change has reached about half of the members must be kept.
+    // Keep earlier rate changes that take effect before this one can have reached about half of the members.
     const changed = changedFrom(
       scaling?.factors ?? [],
       sinceMs(fromMs),
@@ -152,11 +153,11 @@ export class Publisher {
       control: { startAtMs },
     } = run;
     const isWaiting = startAtMs === null;
-    // Before a duplicate starts, every agent that knows both runs withdraws it (see `Assignments`).
+    // Duplicates that have not started yet are not handled here. Every agent withdraws those in `Assignments`.
     if (isWaiting ? !this.#hasEnoughAgents(run.spec) : nowMs < startAtMs) return null;
     if (this.#runs.duplicateToEnd(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
-    // The director of a run that must be prepared gives it its start time (phases/director.ts).
+    // A run that needs preparation, such as files or a setup, gets its start time from phases/director.ts.
     if (needsPreparation(run.spec)) return run.control.lineage === null ? { lineage: this.#lineage() } : null;
     const nextStartMs = nowMs + this.#leadMs(plan);
     const hasTime = nextStartMs + durationMs(plan) <= notAfterMs;
@@ -180,7 +181,7 @@ export class Publisher {
     return view.size > 1 ? Number.NEGATIVE_INFINITY : lineage.bornMs + this.#startLeadMs / 2;
   }
 
-  /** A run that the only member started while it leaves would end with it. One that waits can go to any peer. */
+  /** Returns true if the only member is leaving. It must not start a run, but can pass a waiting run to any peer. */
   #leavesAlone(): boolean {
     return this.#membership.own().state === "left" && this.#membership.agreement.view.size === 1;
   }

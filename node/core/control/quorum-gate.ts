@@ -18,11 +18,11 @@ type Publish = Extract<In, { kind: "publish" }>;
 export interface Decided {
   readonly input: Publish;
   readonly isAccepted: boolean;
-  /** The request has waited this long for load threads, after a quorum had responded. */
+  /** How long the request waited for load threads to start, after a quorum had responded. */
   readonly waitedMs: number;
 }
 
-/** The times of a request are local, because swarm time jumps if the agent follows another lineage meanwhile. */
+/** All times use the local clock, because swarm time jumps if the agent joins another swarm in the meantime. */
 interface Request {
   readonly input: Publish;
   readonly queried: RunRecord;
@@ -84,12 +84,13 @@ export class QuorumGate {
   #decide(request: Request, nowMs: number, localMs: number): boolean | null {
     const { agreement } = this.#membership;
     const isAlone = agreement.isMember() && agreement.view.size === 1;
-    // An agent that was never admitted gives the run no start time, so the run starts in whichever lineage it ends up.
+    // An agent that was never admitted needs no quorum. It sets no start time, so the run starts in the swarm it joins.
     if (isAlone || !agreement.chain.remembers(this.#self)) return true;
     if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {
-      // A large swarm on a slow network may need longer to respond. A lease from before a loss has ended by now.
+      // A large, slow swarm may miss the deadline, so accept a lease instead. One from before a loss has expired by
+      // now.
       if (localMs >= request.deadlineMs && !agreement.hasLease(nowMs)) return false;
       if (localMs < request.deadlineMs) {
         if (localMs >= request.queryAtMs) this.#query(request, CONFIRM_AGAIN_MS, nowMs, localMs);
@@ -126,7 +127,7 @@ export class QuorumGate {
   }
 
   #query(request: Request, againMs: number, nowMs: number, localMs: number): void {
-    // In idle mode the lease says nothing, because heartbeats are rare.
+    // Leave idle mode, in which heartbeats are too rare for the lease to show whether there is a quorum.
     this.#membership.agreement.markActive(nowMs);
     request.gather = this.#results.gather(request.queried, false, nowMs);
     request.queryAtMs = localMs + againMs;

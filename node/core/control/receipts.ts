@@ -1,4 +1,4 @@
-// Collects the receipts for one open decision, which say by when each member had it.
+// Collects the acknowledgements ("receipts") of one change to a run, which say by when each member knew of the change.
 
 import type { Receipt } from "../frame.ts";
 import type { Decision, MemberId, RunId } from "../records.ts";
@@ -7,7 +7,7 @@ import { fits, listed, positionsOf } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { AgreedView } from "../view/view.ts";
 
-/** Times are rounded up to steps of this length, so that most members share one receipt. A late member costs up to one step more. */
+/** Times are rounded up to this step, so that most members share one receipt. That can skip up to one more step of load. */
 const STEP_MS = 250;
 
 export class Receipts {
@@ -20,7 +20,7 @@ export class Receipts {
     this.#fromMs = Math.floor(decision.fromMs);
   }
 
-  /** Returns true if the receipt says anything new. */
+  /** Merges a receipt. Returns true if it had any new information. */
   take({ view: number, members, byMs }: Receipt, chain: Chain, nowMs: number): boolean {
     const view = chain.at(number);
     if (view === undefined || !fits(members, view.size)) return false;
@@ -31,7 +31,7 @@ export class Receipts {
     return news.length > 0;
   }
 
-  /** Returns all that is known. A member that is leaving still has a share, and is listed under its last view. */
+  /** Returns all known receipts. A leaving member still sends load, so it is listed under the last view that had it. */
   all(self: MemberId, chain: Chain): Receipt[] {
     const known = new Map([[self, 0], ...this.knownByMs]);
     return [...Map.groupBy(known.keys(), (id) => chain.newestWith(id))].flatMap(([view, all]) =>

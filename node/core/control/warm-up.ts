@@ -12,8 +12,8 @@ import { needsPreparation } from "../runs/phase-record.ts";
 import type { Runs } from "../runs/runs.ts";
 
 /**
- * A query for this id, which no run can have, asks members to start their load threads. The response's `ready` set has
- * those that are still starting them. An agent that does not know this query forwards it, and is not waited for.
+ * A reserved run id. A query for it asks members to start their load threads, and the response's `ready` set lists the
+ * members that are still starting them. An older agent just forwards the query, and is not waited for.
  */
 export const THREADS_QUERY: RunId = "threads";
 
@@ -21,7 +21,7 @@ export interface Deps {
   readonly out: Outbox;
   readonly runs: Runs;
   readonly membership: Membership;
-  /** If this is false, the engine can send a plan of flows at once. */
+  /** True if the load threads need time to start. Otherwise the engine can send load at once. */
   readonly startsCold: boolean;
   /** Returns true if this agent is ready for a run that must be prepared, or has refused it. */
   isPrepared(run: RunId): boolean;
@@ -29,9 +29,9 @@ export interface Deps {
 
 export class WarmUp {
   readonly #deps: Deps;
-  /** Maps each run whose code the threads were asked to load to whether they have done so. */
+  /** For each run whose code the threads were asked to load, whether they have finished loading it. */
   readonly #isLoaded = new Map<RunId, boolean>();
-  /** The local time since which this agent could have asked to join. */
+  /** The local time at which this agent began to postpone its request to join. */
   #waitsSinceMs: number | null = null;
 
   constructor(deps: Deps) {
@@ -51,7 +51,7 @@ export class WarmUp {
     this.#isLoaded.delete(run);
   }
 
-  /** Returns false while this agent should put off its request to join. A member never waits, as a quorum may need it. */
+  /** Returns false while a newcomer should delay joining to warm up. Members never wait, since a quorum may need them. */
   mayJoin(nowMs: number, localMs: number): boolean {
     const { membership, runs } = this.#deps;
     const cold = membership.isNewcomer() ? runs.active(nowMs).filter((run) => !this.#isWarmFor(run)) : [];
@@ -61,14 +61,14 @@ export class WarmUp {
     return true;
   }
 
-  /** The last member takes its runs with it when it leaves, unless a newcomer has asked to join by then. */
+  /** Wait less if only one member is staying, because its runs end if it leaves before this agent has asked to join. */
   #maxWaitMs(): number {
     const { agreement, members } = this.#deps.membership;
     const staying = agreement.view.ids.filter((id) => members.get(id)?.state === "alive");
     return staying.length > 1 ? MAX_JOIN_WAIT_MS : MAX_URGENT_JOIN_WAIT_MS;
   }
 
-  /** A prepared run without a start is no reason to wait, because its director waits for the members. */
+  /** Do not wait for a run that is still being prepared and has no start time, because that run waits for the members. */
   #isWarmFor({ spec, control }: RunRecord): boolean {
     if (needsPreparation(spec)) return control.startAtMs === null || this.#deps.isPrepared(spec.id);
     return this.#load(spec.id, spec.plan);

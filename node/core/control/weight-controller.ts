@@ -20,9 +20,9 @@ export class WeightController {
   readonly #membership: Membership;
   readonly #runs: Runs;
   readonly #capacity: Capacity;
-  /** This is the load that the agent can carry, measured in threads. */
+  /** The load that the agent can carry, measured in threads. */
   #canCarry: number;
-  /** This is the fraction of its capacity that the agent requests. It is 1 except during ramp-in. */
+  /** The fraction of its capacity that the agent requests. It is 1 except while the agent ramps up after joining. */
   #fraction = 1;
   /**
    * The agent's share has matched the requested fraction since this time. The value is null while it does not match.
@@ -61,7 +61,7 @@ export class WeightController {
 
   beginWindow(nowMs: number): void {
     if (this.#fraction === 1) return;
-    // Ramp-in ends when no run is active, because the next run starts cold on all agents alike.
+    // Stop ramping up when no run is active, because all agents will start the next run equally cold.
     if (this.#runs.active(nowMs).length === 0) return this.#request(1);
     const member = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
     this.#carriesSinceMs = member?.weight === weightOf(this.#membership.own()) ? (this.#carriesSinceMs ?? nowMs) : null;
@@ -69,7 +69,8 @@ export class WeightController {
   }
 
   #request(fraction: number): void {
-    // An agent that stays out because of flap damping rejoins with its previous weight.
+    // An agent that is being kept out for joining and leaving too often (flap damping) rejoins with its previous
+    // weight.
     if (this.#membership.own().state !== "alive") return;
     this.#fraction = fraction;
     this.#carriesSinceMs = null;

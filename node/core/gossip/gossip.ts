@@ -26,13 +26,13 @@ import type { LineageId, MemberId } from "../records.ts";
 import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
 
-/** The origin of a frame is "elsewhere" if its sender is in another lineage, or does not say in which. */
+/** "elsewhere" means that the frame's sender is in another swarm (lineage), or that the frame does not say in which. */
 export type Origin = "ownLineage" | "elsewhere";
 
 /** `Gossip` needs these functions from the rest of the machine. */
 export interface Deps {
   activity(): PeerStatus["rank"];
-  /** These return the digest of all known runs and the digest of this lineage's runs. */
+  /** `runsDigest` covers all known runs, and `lineageRunsDigest` only those of this agent's swarm. */
   runsDigest(): number;
   lineageRunsDigest(): number;
   /** Sends this agent's full state to a peer. */
@@ -51,7 +51,7 @@ export class Gossip {
   readonly #peers = new Map<MemberId, Peer>();
   #flushedMs = LONG_AGO;
   #flushAtMs = Number.POSITIVE_INFINITY;
-  /** This is the largest delay of a turn since the last flush, and in the interval before that. */
+  /** The largest timer delay since the last flush (`#lateMs`), and between the two flushes before (`#lateBeforeMs`). */
   #lateMs = 0;
   #lateBeforeMs = 0;
   /** Urgent updates are batched for this long before they are sent. */
@@ -59,13 +59,13 @@ export class Gossip {
   /** This agent last checked for pending decisions and updates at this time. */
   #checkedMs = LONG_AGO;
   #linksCheckedMs = LONG_AGO;
-  /** This is true if the swarm was in idle mode at this agent's last turn. */
+  /** True if the swarm was in idle mode at this agent's last turn. */
   #isIdle = false;
   /** Member records were last gossiped at this time. While they are spreading, differing digests are normal. */
   #memberUpdateMs = LONG_AGO;
   /** This agent last pulled the state of a peer because of a differing digest at this time. */
   #comparedMs = LONG_AGO;
-  /** This maps each other busy lineage to the digest that it had when this agent last pulled its state. */
+  /** For each other swarm that has an active run, its digest when this agent last requested its state. */
   readonly #apart = new Map<LineageId, number>();
   #pulledApartMs = LONG_AGO;
 
@@ -152,7 +152,7 @@ export class Gossip {
     // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
     // that join together would otherwise take each other's time for the swarm's.
     if (echo === undefined) return "ownLineage";
-    // All members of the view may be dead, so a restarted agent also learns the time from former ones.
+    // A restarted agent also takes the time from former members, because all current members may be dead.
     const { view, chain } = this.#membership.agreement;
     const source = this.#votesForPredecessor(this.#membership.own().id) ? chain.newestWith(peer.id) : view;
     const member = source?.memberOf(peer.id);
@@ -162,10 +162,7 @@ export class Gossip {
     return "ownLineage";
   }
 
-  /**
-   * Returns whether this agent has just requested the state of a lineage that it should follow, and so may switch to it
-   * at any moment.
-   */
+  /** Returns true if this agent has just requested the state of a swarm that it should join, so it may switch at any moment. */
   isSwitchingLineage(localMs: number): boolean {
     const activity = this.#deps.activity();
     const isPulled = ({ peerStatus, failedPulls, pulledMs }: Peer) =>
@@ -211,7 +208,7 @@ export class Gossip {
     }
   }
 
-  /** A non-member's view is accepted only while no member is linked, so it is not requested before that. */
+  /** Requests a peer's newer view. A non-member is asked only if no member is linked, since it is not trusted otherwise. */
   #pullView(peer: Peer, peerStatus: PeerStatus, localMs: number): void {
     const isUseful = this.#membership.hasVote(peer.id) || !this.#peers.keys().some((id) => this.#isMember(id));
     if (isUseful && !this.#awaitsState(peerStatus, localMs)) this.#pull(peer, localMs);
@@ -228,9 +225,9 @@ export class Gossip {
   }
 
   /**
-   * Treats a member that switched to another lineage while this one was idle as if its link had closed. It has already
-   * released its share (see `Membership.follow`). Otherwise its share of a run would be missing for the silence timeout
-   * plus a whole lease. This requires a majority, without which no member could take over.
+   * Treats a member that moved to another swarm, while this swarm was idle, as if its link had closed. The member has
+   * already given up its share (see `Membership.follow`), which would otherwise go unsent for the silence timeout plus
+   * a whole lease. This applies only with a majority, because nobody could take over without one.
    */
   #suspectSwitchedMember(id: MemberId, nowMs: number): void {
     const { agreement } = this.#membership;
@@ -247,9 +244,7 @@ export class Gossip {
     return [...this.#peers.values()].some(isNext);
   }
 
-  /**
-   * Pulls the state of another busy lineage. Neither lineage follows the other, but each should know the other's runs.
-   */
+  /** Requests the state of another swarm when both have active runs. They do not merge, but should know each other's runs. */
   #pullApart(peer: Peer, { lineage, digest }: PeerStatus, localMs: number): void {
     if (localMs < this.#pulledApartMs + PULL_APART_EVERY_MS || this.#apart.get(lineage) === digest) return;
     if (!this.#apart.has(lineage)) this.#out.emit({ type: "apart", lineage, atMs: this.#time.swarmMs(localMs) });
@@ -295,7 +290,8 @@ export class Gossip {
       this.#flushAtMs = Number.POSITIVE_INFINITY;
     }
     const soonMs = localMs + FLUSH_SOON_MS;
-    // Such a view takes effect at a fixed time, and load is lost unless every member has acknowledged it by then.
+    // Flush sooner during a view change: it takes effect at a fixed time, and load is lost unless all have acknowledged
+    // it.
     const isHurried = this.#membership.agreement.isMovingShares(this.#time.swarmMs(localMs));
     const batchMs = isHurried ? FLUSH_MS : this.#batchMs;
     const everyMs = isUrgent || isHurried ? batchMs : QUIET_FLUSH_MS;
@@ -340,13 +336,13 @@ export class Gossip {
     return this.#membership.agreement.slowdown;
   }
 
-  /** A full state is the most expensive frame, and a peer that is short of CPU is usually just late with an update. */
+  /** Pull less often during a CPU shortage. A full state is expensive, and the peer is usually just late with an update. */
   #pullEveryMs(): number {
     return this.#slowdown.scale(PULL_EVERY_MS, "capped");
   }
 
   #digest(): number {
-    // No peer has the record of a newcomer that waits before it asks to join, and pulling the state would not change that.
+    // Until a newcomer asks to join, no peer has its record. Leave the record out, or the digests could never match.
     const { members, hasRequestedJoin } = this.#membership;
     const isUnknown = !hasRequestedJoin && this.#membership.isNewcomer();
     return (
@@ -378,7 +374,7 @@ export class Gossip {
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    // After a single stall, a vote that is under way must hurry, because its view takes effect at a fixed time.
+    // Batch for longer only if two intervals in a row were late. After a single stall, a pending vote must hurry.
     const lastingMs = Math.min(this.#lateMs, this.#lateBeforeMs);
     this.#batchMs = Math.min(QUIET_FLUSH_MS, this.#slowdown.scale(FLUSH_MS) + FLUSH_LATE_FACTOR * lastingMs);
     this.#lateBeforeMs = this.#lateMs;
@@ -386,20 +382,21 @@ export class Gossip {
     const peerStatus = this.peerStatus(localMs);
     const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
     const statusOnly: Frame = { peerStatus };
-    // An agent without a vote learns the outcome from the commit.
+    // Non-members are not sent ballots. They learn the outcome from the commit.
     const { ballots, ...withoutBallots } = frame;
     const forNonMembers = ballots === undefined ? frame : withoutBallots;
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
-      // This peer has just become a substitute neighbour over an existing link, so it has missed earlier updates.
+      // This peer was already linked but has only now become a neighbour, so it has missed earlier updates.
       if (!isSpare && peer.leftOutIn === peerStatus.view && this.#membership.neighbours.includes(peer.id))
         this.#sendUndecided(peer, localMs);
-      // Without this status, the peer would take this agent for one that lags, and go on sending it every update.
+      // Tell a non-neighbour our current view once. Otherwise it would think that we lag, and keep sending us every
+      // update.
       if (isSpare && echo === null && peer.leftOutIn !== peerStatus.view) this.#out.send(peer.id, statusOnly);
       peer.leftOutIn = isSpare ? peerStatus.view : 0;
       const votesForPredecessor = this.#votesForPredecessor(peer.id);
-      // This peer was left out of the ballots until its record arrived.
+      // We have just learnt that this restarted peer votes for a dead member, so send it the ballots that it missed.
       if (votesForPredecessor && !peer.votesForPredecessor) this.#sendUndecided(peer, localMs);
       peer.votesForPredecessor = votesForPredecessor;
       const updates = votesForPredecessor || this.#isMember(peer.id) ? frame : forNonMembers;
@@ -419,7 +416,7 @@ export class Gossip {
     return members.length === 0 ? updates : { ...updates, members };
   }
 
-  /** Returns whether a peer is in another lineage and is not about to follow this agent, so that it ignores updates. */
+  /** Returns true if a peer is in another swarm and is not about to join ours, in which case it would ignore updates. */
   #isElsewhere({ peerStatus, stateSentMs }: Peer, localMs: number): boolean {
     return peerStatus !== null && !this.#isSameLineage(peerStatus) && localMs >= stateSentMs + this.#pullEveryMs();
   }
@@ -469,7 +466,7 @@ export class Gossip {
     }
   }
 
-  /** Returns the oldest of the links that a newcomer has gathered on its way through other lineages and views. */
+  /** Returns a newcomer's oldest links beyond `MAX_NEWCOMER_LINKS`, which are left over from earlier swarms and views. */
   #surplusOfNewcomer(): Peer[] {
     if (this.#peers.size <= MAX_NEWCOMER_LINKS || !this.#membership.isNewcomer()) return [];
     const { neighbours, agreement } = this.#membership;

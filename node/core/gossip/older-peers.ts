@@ -1,8 +1,8 @@
-// Hides a run from the peers that are too old for its plan.
+// Hides a run from peers whose release is too old for its plan.
 //
-// Such a peer drops the record, so its digests would never match this agent's, and both would pull each other's state
-// every second for as long as the run is kept. Digests are XORs over runs, so the hidden runs are taken out of the status
-// that the peer receives, and put into the status that it sends.
+// An old peer drops the run's record, so its digests would never match ours, and both sides would pull each other's
+// state every second while the run is kept. A digest is an XOR over runs, so hidden runs are removed from the digests
+// that we send to the peer, and added to the digests that we receive from it.
 
 import type { Effect, In } from "../events.ts";
 import type { Frame, PeerStatus } from "../frame.ts";
@@ -31,7 +31,7 @@ export class OlderPeers {
     return hidden.length === 0 ? frame : { ...frame, peerStatus: this.#toggled(frame.peerStatus, hidden) };
   }
 
-  /** Returns the effects without what older peers cannot read. */
+  /** Returns the effects with the runs removed that their receivers are too old to read. */
   outgoing(effects: Effect[]): Effect[] {
     const isAffected = (effect: Effect): boolean =>
       effect.kind === "broadcast" || (effect.kind === "send" && this.#olderPeer(effect.to) !== null);
@@ -56,8 +56,8 @@ export class OlderPeers {
   }
 
   /**
-   * Members that are too old do not forward a run, so they may cut others off from its stop. Instead of a broadcast,
-   * one member of each group that is cut off gets the frame directly, and spreads it over its links.
+   * Old members do not forward a run that they cannot read, so a broadcast, such as a stop, may not reach everyone.
+   * Instead, one member of each cut-off group gets the frame directly, and spreads it over its links.
    */
   #broadcast(frame: Frame): Effect[] {
     const { agreement } = this.#membership;
@@ -81,8 +81,8 @@ export class OlderPeers {
   }
 
   /**
-   * Returns null if the peer is not older, or if it is a newcomer whose record has not arrived. A newcomer needs the runs
-   * before it has a share, and it does no harm if an old one drops them once.
+   * Returns the peer if its protocol level is lower than ours, and otherwise null. A newcomer whose record has not
+   * arrived also gives null: it needs the runs before it joins, and if it is old, dropping them once does no harm.
    */
   #olderPeer(id: MemberId): { readonly incarnation: number } | null {
     const { agreement, members } = this.#membership;
@@ -95,7 +95,7 @@ export class OlderPeers {
     return peer === null ? [] : this.#runs.all().filter(({ spec }) => !canRun(peer, spec));
   }
 
-  /** Adds the runs to the digests of a status that lacks them, or removes them from one that has them. */
+  /** XORs the hidden runs into the digests of `status`, which adds them if they are absent and removes them otherwise. */
   #toggled(status: PeerStatus, hidden: readonly RunRecord[]): PeerStatus {
     const [all, ours] = this.#runs.digestsOf(hidden);
     return {

@@ -10,13 +10,13 @@ export const LONG_AGO = Number.NEGATIVE_INFINITY;
 export interface Peer {
   readonly id: MemberId;
   readonly clock: Neighbour;
-  /** This is the last status that the peer sent, or null if it has sent none. */
+  /** The last status that the peer sent, or null if it has sent none. */
   peerStatus: PeerStatus | null;
   heardMs: number;
   pulledMs: number;
   /** The peer has not yet responded to the last pull. */
   owesState: boolean;
-  /** This counts pulls from the peer that did not lead this agent to follow its lineage, which may lack a majority. */
+  /** How often this agent pulled the peer's state without joining the peer's swarm, which may lack a majority. */
   failedPulls: number;
   /** The full state was last sent to the peer at this time. */
   stateSentMs: number;
@@ -24,9 +24,7 @@ export interface Peer {
   differsMs: number;
   /** The link was last needed at this time. */
   usedMs: number;
-  /**
-   * This is the view in which the peer was last left out of gossip for not being a neighbour, or 0 if it was included.
-   */
+  /** The view in which the peer was last skipped by gossip because it is not a neighbour, or 0 if it was not skipped. */
   leftOutIn: number;
   /** At the last flush, the peer was known to vote in the place of a dead member. */
   votesForPredecessor: boolean;

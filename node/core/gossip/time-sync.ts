@@ -27,10 +27,7 @@ interface Sample {
   readonly offsetMs: number;
   readonly errorMs: number;
   readonly takenMs: number;
-  /**
-   * The offset counts only if the neighbour's time is settled, meaning that it is the swarm's time. The round trip is
-   * valid either way.
-   */
+  /** True if the neighbour had already adopted the swarm's time. If not, only the round trip is used, not the offset. */
   readonly isSettled: boolean;
 }
 
@@ -39,12 +36,9 @@ interface Interval {
   readonly high: number;
 }
 
-/** This is the clock synchronisation state for one linked peer. */
+/** The clock synchronisation state for one linked peer. */
 export interface Neighbour {
-  /**
-   * These are the timestamp of the peer's last frame in this lineage (0 if there is none) and the local time at which
-   * it arrived.
-   */
+  /** The timestamp in the peer's last frame in this swarm (0 if none), and the local time at which that frame arrived. */
   sentAtMs: number;
   receivedMs: number;
   echoedMs: number;
@@ -64,7 +58,7 @@ export class TimeSync {
   /** Recent outgoing timestamps are kept with their local times, because the offset may change before one is echoed. */
   readonly #stamps = new Stamps();
   #offsetMs = 0;
-  /** This is the width of the narrowest interval that has contained the offset, which bounds the offset's error. */
+  /** A bound on the offset's error: the width of the narrowest interval that has contained the offset. */
   #uncertaintyMs = Number.POSITIVE_INFINITY;
   /** A pause of the local clock was last detected at this local time. */
   #pausedAtMs = Number.NEGATIVE_INFINITY;
@@ -110,9 +104,9 @@ export class TimeSync {
   }
 
   /**
-   * Detects a pause of the local clock, such as when a virtual machine is migrated or saved. A frame cannot arrive
-   * before it was sent, so the clock was paused if frames from most of the regular neighbours appear to. Swarm time
-   * then steps forward to theirs. Returns the size of the step, or 0.
+   * Detects a pause of the local clock, as when a virtual machine is migrated. If frames from most neighbours seem to
+   * arrive before they were sent, our clock must have been paused, and swarm time steps forward to theirs. Returns the
+   * size of the step, or 0.
    */
   catchUp(
     neighbour: Neighbour,
@@ -120,7 +114,7 @@ export class TimeSync {
     sentAtMs: number,
     localMs: number,
   ): number {
-    // Frames that queued up during a pause reveal its length gradually.
+    // Just after a pause, accept smaller steps too, because the queued frames reveal the pause's length only gradually.
     const isKnown = localMs < this.#pausedAtMs + ECHO_EVERY_MS;
     const aheadMs = sentAtMs - this.swarmMs(localMs);
     if (aheadMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
@@ -173,8 +167,8 @@ export class TimeSync {
   }
 
   /**
-   * Records a sample from a neighbour's echo, which came in a frame sent at `sentAtMs`. `isSettled` says whether the
-   * neighbour already had its share then.
+   * Records a sample from a neighbour's echo, which came in a frame sent at `sentAtMs`. `isSettled` is true if the
+   * neighbour was already an active member, so that its clock shows swarm time.
    */
   echoed(neighbour: Neighbour, echo: Echo, sentAtMs: number, localMs: number, isSettled = true): void {
     const stampedMs = this.#stamps.localMs(echo.sentAtMs);
@@ -187,15 +181,15 @@ export class TimeSync {
   }
 
   /**
-   * Moves the offset towards the neighbours' time: in one step if `mayStep` (the agent has no share), otherwise by at
-   * most `SLEW_MS`. The target is the nearest edge of the agreed interval. A step goes to its middle instead if the
-   * interval is narrow and no wider than the best one so far. Returns whether the offset changed.
+   * Moves the offset towards the nearest edge of the interval that the neighbours agree on, by at most `SLEW_MS`. With
+   * `mayStep` (the agent sends no load) it jumps instead, and goes to the interval's middle if the interval is narrow
+   * and no wider than the best one so far. Returns whether the offset changed.
    */
   follow(mayStep: boolean, localMs: number): boolean {
     const interval = this.#agreedInterval(localMs);
     if (interval === null) return false;
     const widthMs = interval.high - interval.low;
-    // Most clocks in the swarm were paused, so the earlier error bound no longer holds.
+    // The offset is far outside the interval, so most other clocks were paused and the earlier error bound is invalid.
     if (this.#distanceMs(interval) > MAX_CLOCK_UNCERTAINTY_MS) this.#uncertaintyMs = Number.POSITIVE_INFINITY;
     const isBetter = mayStep && widthMs <= Math.min(MAX_CLOCK_UNCERTAINTY_MS, this.#uncertaintyMs);
     const target = isBetter

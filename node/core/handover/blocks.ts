@@ -1,7 +1,7 @@
-// Gives a script's iteration numbers to an agent that runs VUs and has no range of its own. Such an agent requests a
-// *block*, which is a short range that another member cuts from the front of one of its own.
+// Supplies a script's iteration numbers to an agent that runs VUs but owns no range of numbers. That agent requests a
+// *block*: a short range that another member cuts from the front of one of its own ranges.
 //
-// The ranges are those of the planned VUs. After scaling far up, an agent may run only VUs that were not planned.
+// This happens after scaling far up, because only the planned VUs have ranges and an agent may run none of those VUs.
 
 import { keyOf, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
@@ -10,8 +10,8 @@ import type { MemberId } from "../records.ts";
 import type { Owners } from "./owners.ts";
 
 /**
- * Each block is twice as large as the one before, within these bounds. VUs wait for a round trip after each one, and what is
- * left of the last one is a gap in the numbers.
+ * Each block is twice as large as the previous one, within these bounds. Small blocks make VUs wait for more round
+ * trips, and the unused rest of a large block leaves a gap in the numbers.
  */
 const MIN_BLOCK = 32;
 const MAX_BLOCK = 2 ** 20;
@@ -19,14 +19,14 @@ const MAX_BLOCK = 2 ** 20;
 export class Blocks {
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
-  /** These pools had a VU waiting at the engine's latest report. */
+  /** The pools in which a VU was waiting for a number at the engine's latest report. */
   #wanted: number[] = [];
   #block = MIN_BLOCK;
   #requests = 0;
   #requestedAtMs = Number.NEGATIVE_INFINITY;
-  /** The members that wait for a block, by the VU from whose range the engine has been told to cut it. */
+  /** The members that are waiting for a block, keyed by the VU from whose range the engine will cut the block. */
   readonly #asking = new Map<string, MemberId[]>();
-  /** The member that gets each block, by its VU and its end. */
+  /** The member that gets each block, keyed by the block's VU and end. */
   readonly #requesters = new Map<string, MemberId>();
 
   constructor(pools: readonly Pool[], send: (to: MemberId, message: Omit<Handover, "run">) => void) {
@@ -34,7 +34,7 @@ export class Blocks {
     this.#send = send;
   }
 
-  /** A VU's own range of numbers never ends in practice, so a short one is a block. */
+  /** Blocks are recognised by their size, because a VU's own range of iteration numbers is practically endless. */
   isBlock({ pool, from, to }: Range): boolean {
     return this.#pools[pool]!.kind === "numbers" && to - from <= MAX_BLOCK;
   }
@@ -52,14 +52,14 @@ export class Blocks {
     }
   }
 
-  /** Notes the ranges of a transfer. After a block, the next one may be asked for as soon as VUs wait again. */
+  /** Call this with the ranges of a transfer. If a block has arrived, a larger one may be requested without delay. */
   received(ranges: readonly Range[]): void {
     if (!ranges.some((range) => this.isBlock(range))) return;
     this.#block = Math.min(MAX_BLOCK, 2 * this.#block);
     this.#requestedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Asks for a block of each pool that VUs wait for. The owners of the planned VUs are asked in turn. */
+  /** Requests a block of each pool in which VUs are waiting. Requests go to the owners of the planned VUs in turn. */
   request(own: readonly Range[], owners: Owners, nowMs: number): void {
     if (!owners.staysHere || nowMs < this.#requestedAtMs + HANDOVER.retryMs) return;
     for (const pool of this.#wanted.filter((wanted) => !own.some((range) => range.pool === wanted))) {
@@ -74,7 +74,7 @@ export class Blocks {
     }
   }
 
-  /** Returns what the engine should cut from its ranges for a request. The range that is furthest behind fills its gap. */
+  /** Returns the block that the engine should cut for a request. It comes from the range that is furthest behind. */
   cutFor(requester: MemberId, wanted: readonly Range[], held: readonly Range[]): Range[] {
     return wanted.slice(0, 1).flatMap((block) => {
       const own = held.filter((range) => range.pool === block.pool && !this.isBlock(range));

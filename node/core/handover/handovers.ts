@@ -37,10 +37,10 @@ export interface Deps {
   readonly out: Outbox;
   readonly runs: Runs;
   readonly membership: Membership;
-  /** Returns when this agent's share ends because it leaves, or Infinity. */
+  /** Returns when this agent stops sending load because it is leaving, or Infinity if it is not leaving. */
   leavesAtMs(): number;
   isReady(run: RunRecord): boolean;
-  /** Gives the load engine its assignment of a run anew. */
+  /** Sends the load engine a new assignment for the run. */
   reassign(run: RunRecord): void;
 }
 
@@ -52,7 +52,7 @@ export class Handovers {
     this.#deps = deps;
   }
 
-  /** Returns the part of a run's assignment that moves ranges, or null if the run has none. */
+  /** Returns the instructions that tell the engine which ranges to take or give up, or null if the run has no ranges. */
   ordersOf(run: RunRecord): RangeOrders | null {
     if (!this.#hasRanges(run)) return null;
     const { membership, leavesAtMs } = this.#deps;
@@ -62,7 +62,7 @@ export class Handovers {
     return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
   }
 
-  /** A leave that takes effect well after the run's end hands nothing over, because the leaver has had time to catch up. */
+  /** Decides whether late arrivals are handed over. An agent that leaves well after the run's end sends them itself. */
   #lateOrdersOf(run: RunRecord): LateOrders {
     const { membership, leavesAtMs } = this.#deps;
     const isInTime = (untilMs: number): boolean => untilMs < endAtMs(run) + HANDOVER.lateMs;
@@ -80,8 +80,8 @@ export class Handovers {
   }
 
   /**
-   * Takes the ranges from a snapshot of the engine, and returns the snapshot as the swarm should see it. An idle engine
-   * counts as done. Returns null if the engine is still idle, because the time of a run's last report is its end.
+   * Extracts the ranges from an engine's snapshot, and returns the rest for the swarm, with an idle engine marked as
+   * done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
   report(run: RunRecord, { ranges, ...snapshot }: Snapshot & WithRanges): Snapshot | null {
     if (!this.#hasRanges(run)) return snapshot;
@@ -93,7 +93,7 @@ export class Handovers {
     return wasIdle && done && ranges !== undefined ? null : { ...snapshot, done };
   }
 
-  /** Takes the handover of a frame. Former members may send one too, because that is how they leave. */
+  /** Processes the handover message in a frame. Former members are accepted too, since they hand over as they leave. */
   hear({ handover }: Frame, from: MemberId, nowMs: number): Heard {
     if (handover === undefined) return "routine";
     const { runs, membership } = this.#deps;
@@ -110,7 +110,8 @@ export class Handovers {
       if (run === undefined) this.#runs.delete(id);
       if (run === undefined || !this.#isUnderWay(run, nowMs) || !handover.needsTurns()) continue;
       const ownersAt = (atMs: number) => new Owners(membership, run, handover.isClosed || atMs >= leavesAtMs(), atMs);
-      // A leaver hands over exactly what is left, and a minority that holds its share could not reach its backup.
+      // No backup for a leaver, which hands over its ranges itself, or with `hold`, where the backup may be
+      // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
       handover.turn(run, ownersAt, isReady(run), keepsBackup, nowMs);
       if (handover.takeNewOrders()) reassign(run);
@@ -122,7 +123,7 @@ export class Handovers {
     return this.#underWay(nowMs).length > 0 ? startOf(windowOf(nowMs) + 1) : Number.POSITIVE_INFINITY;
   }
 
-  /** Returns true if an agent that leaves has nothing more that another member could take. */
+  /** Returns true once this leaving agent has no range left that another member could take. */
   isHandedOver(nowMs: number): boolean {
     return this.#underWay(nowMs).every(({ run, handover }) => handover.isEmpty() || !this.#hasRecipient(run));
   }

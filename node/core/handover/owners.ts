@@ -8,7 +8,7 @@ import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-str
 import type { MemberId, RunRecord, RunSpec } from "../records.ts";
 import { canRun } from "../view/levels.ts";
 
-/** Returns true if an agent can be sent ranges of a run, because it is a member that stays and that can run the plan. */
+/** Returns true if the agent may be sent ranges of a run: it is a member, is not leaving, and can run the plan. */
 export function isRecipient({ agreement, members }: Membership, id: MemberId, spec: RunSpec): boolean {
   const member = agreement.view.memberOf(id);
   if (member === undefined || !canRun(member, spec) || agreement.isExcluded(id)) return false;
@@ -16,7 +16,7 @@ export function isRecipient({ agreement, members }: Membership, id: MemberId, sp
 }
 
 export class Owners {
-  /** These are the other members that can run the ranges. */
+  /** The other members that may be sent ranges of this run. */
   readonly recipients: readonly MemberId[];
   readonly #self: MemberId;
   readonly #ids: readonly MemberId[];
@@ -27,7 +27,7 @@ export class Owners {
   /** True if this agent can run ranges itself. */
   readonly staysHere: boolean;
 
-  /** `isClosed` is true if this agent will run no more of the run. */
+  /** `isClosed` is true if this agent will start no more iterations of the run. */
   constructor(membership: Membership, run: RunRecord, isClosed: boolean, nowMs: number) {
     const { control, spec } = run;
     const { chain, view: newest } = membership.agreement;
@@ -45,14 +45,15 @@ export class Owners {
     }));
     this.recipients = this.#groups.flatMap(({ recipients }) => recipients);
     this.#stripes = stripesIn(view, this.#groups);
-    // A newcomer's clock may be a little behind that of the sender, so the newest view counts too.
+    // Check the newest view too, because a newcomer whose clock is slightly behind may already be receiving ranges.
     const isMember = view.positionOf(this.#self) >= 0 || newest.positionOf(this.#self) >= 0;
     this.staysHere = !isClosed && isMember && !absent.has(this.#self);
   }
 
   /**
-   * Returns the member to which a VU's ranges go, or null if they stay. That is the owner of the VU's position. If that
-   * owner cannot take them, they stay with an agent that can run them, and any other agent passes them on.
+   * Returns the member that should get a VU's ranges, which is the one whose stripe contains the VU, or null to keep
+   * them. If that member cannot take them, this agent keeps them if it can run them, and otherwise picks another
+   * member.
    */
   destinationOf(vu: number): MemberId | null {
     const at = position(vu);

@@ -4,7 +4,7 @@ import type { Agreement } from "../agreement/agreement.ts";
 import { startOf } from "../limits.ts";
 import type { LineageId, MemberId } from "../records.ts";
 
-/** The primary, which runs some ranges, and its backup were both members of this view. */
+/** An agent that runs ranges (`primary`) and the neighbour that backs them up. Both were members of `view`. */
 export interface Pair {
   readonly primary: MemberId;
   readonly backup: MemberId;
@@ -13,9 +13,9 @@ export interface Pair {
 }
 
 /**
- * Returns "primary" once a view that lacks the primary and keeps the backup is in effect, "backup" if the backup was removed
- * first or at the same time, and "unknown" if this agent has missed views. Otherwise it advances the pair's view as far as
- * both are members, and returns "neither".
+ * Returns "primary" once a view that has the backup but not the primary is in effect, "backup" if the backup was
+ * removed first or at the same time, and "unknown" if this agent has missed views. Otherwise it advances `pair.view` to
+ * the newest view with both members, and returns "neither".
  */
 export function firstRemoved(
   pair: Pair,

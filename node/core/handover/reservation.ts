@@ -1,7 +1,7 @@
-// Keeps the rounds that this agent will not begin soon with a neighbour, its backup, which runs them after a crash.
+// Backs up this agent's future iterations ("rounds") with a neighbour, which takes them over if this agent crashes.
 //
-// The agent reserves the rounds of the next seconds, and sends the backup all later ones. It neither begins nor gives away
-// a round that the backup may hold, until the backup has acknowledged a newer list without it.
+// The agent reserves the rounds of the next few seconds, and lists all later ones with the backup. It neither starts
+// nor gives away a listed round until the backup has acknowledged a newer list without that round.
 
 import { keyOf, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import { assert } from "../assert.ts";
@@ -15,7 +15,7 @@ import { firstRemoved, type Pair } from "./removal.ts";
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
-/** A list that was sent to the backup. */
+/** A list of ranges that was sent to the backup. */
 interface Sent {
   readonly sequence: number;
   readonly ranges: ReadonlyMap<string, Range>;
@@ -25,7 +25,7 @@ interface Sent {
 }
 
 export class Reservation {
-  /** The engine must begin no round of a pool from its limit on. */
+  /** For each pool, the first round that the engine must not start. */
   limits: readonly number[];
   readonly #pools: readonly Pool[];
   readonly #spec: RunSpec;
@@ -37,7 +37,7 @@ export class Reservation {
   #sequence = 0;
   /** For each pool, the number of rounds to reserve. */
   #ahead: readonly number[];
-  /** The next round of each VU in an earlier report, from which their speed follows. */
+  /** Each VU's next round in an earlier report, for measuring how fast the VUs advance. */
   #before = { atMs: 0, rounds: new Map<string, number>() };
   /** True if a report has arrived since the last list was sent. */
   #isStale = false;
@@ -77,8 +77,8 @@ export class Reservation {
   }
 
   /**
-   * Ends the arrangement if a view has removed one of the two, or if it has long expired. Returns the ranges that the
-   * backup may have taken over, which this agent must give up.
+   * Drops the backup if a view has removed the backup or this agent, or if the last list expired long ago. Returns the
+   * ranges that the backup may have taken over, which this agent must give up.
    */
   follow(nowMs: number): Range[] {
     if (this.#pair === null) return [];
@@ -94,7 +94,7 @@ export class Reservation {
     return removed === "primary" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
 
-  /** Repeats a list that has not been acknowledged. The backup accepts it only under the view that it names. */
+  /** Resends a list that the backup has not acknowledged. The backup accepts it only if `view` is its current view. */
   repeat(nowMs: number): void {
     const pending = this.#pending;
     if (pending === null || nowMs < pending.sentAtMs + HANDOVER.retryMs) return;
@@ -106,12 +106,12 @@ export class Reservation {
   }
 
   /**
-   * Sends the backup a new list if one is due. `kept` are the engine's ranges that stay here, from a report that it made
-   * under the current limits. `isUrgent` is true if other ranges wait for the backup to let go of them.
+   * Sends the backup a new list if one is due. `kept` holds the ranges that stay on this agent, as the engine reported
+   * them under the current limits. `isUrgent` is true if other ranges cannot move until the backup has released them.
    */
   renew(kept: readonly Range[], isUrgent: boolean, nowMs: number): void {
     if (this.#pending !== null || !(this.#isStale || isUrgent)) return;
-    // Rows have no limit, because a VU that waited for one would send less load.
+    // Table rows are not backed up, because a VU that had to wait for the backup to release a row would send less load.
     const saved = kept.filter(({ pool }) => this.#pools[pool]!.kind !== "rows").slice(0, HANDOVER.maxRanges);
     if (saved.length === 0 && (this.#acknowledged?.ranges.size ?? 0) === 0) return;
     if ((this.#pair ??= this.#choosePair()) === null) return;
@@ -122,7 +122,7 @@ export class Reservation {
       const current = this.limits[pool]!;
       limits[pool] = Math.max(current === NO_LIMIT ? 0 : current, reached[pool]! + Math.ceil(this.#ahead[pool]!));
     }
-    // The backup may get a pool's rounds only after the engine has confirmed a limit for it.
+    // Lower the engine's limits first. Rounds may be listed with the backup only after the engine has confirmed that.
     if (limits.some((limit, pool) => limit < this.limits[pool]!)) {
       this.limits = this.limits.map((current, pool) => Math.min(current, limits[pool]!));
       return;

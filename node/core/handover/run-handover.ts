@@ -1,7 +1,7 @@
 // Moves the ranges of one run between this agent's engine and the other members.
 //
-// A range is in one place at a time: in the engine, in a transfer to one member, or *loose* between the two. A transfer
-// is never redirected, because its first recipient may already run it.
+// A range is in one place at a time: in the engine, in a transfer to one member, or in `#loose` between the two. A
+// transfer is never redirected, because its first recipient may already be running it.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { latePoolsOf } from "../../plan/schedule/late-pools.ts";
@@ -24,18 +24,18 @@ interface Transfer {
 }
 
 export class RunHandover {
-  /** The engine has not confirmed these orders yet. */
+  /** Instructions to take or give up ranges, which the engine has not confirmed yet. */
   orders: readonly Order[] = [];
   /** True after the engine's last report. */
   isClosed = false;
-  /** True while the engine is done unless it gets more iterations. */
+  /** True while the engine has run out of iterations, but would continue if it were given more. */
   isIdle = false;
   readonly #membership: Membership;
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   readonly #reservation: Reservation;
   readonly #blocks: Blocks;
-  /** The engine had these ranges at its latest report, which is outdated until it has applied the order `#awaited`. */
+  /** The engine's ranges in its latest report. This is stale until the engine has applied order number `#awaited`. */
   #held: readonly Range[] = [];
   #usedUp: readonly Range[] = [];
   #applied = 0;
@@ -45,12 +45,12 @@ export class RunHandover {
   #limits: readonly number[];
   /** These ranges are neither in the engine nor on their way to a member. */
   #loose: Range[] = [];
-  /** The backup may have taken these over, so they are cut from what the engine is about to give back. */
+  /** Ranges that our backup may have taken over. They are removed from whatever the engine gives back. */
   #forfeited: Range[] = [];
   readonly #transfers = new Map<number, Transfer>();
-  /** This holds the sender and sequence of each transfer that has arrived, because a sender repeats it. */
+  /** The sender and sequence number of each transfer received, so that a repeated transfer is not applied twice. */
   readonly #received = new Set<string>();
-  /** This agent is the backup of these primaries. */
+  /** The members that this agent backs up, each with its latest list of ranges. */
   readonly #backups = new Map<MemberId, Pair & { readonly message: Handover }>();
 
   constructor(run: RunRecord, membership: Membership, out: Outbox) {
@@ -63,14 +63,14 @@ export class RunHandover {
     this.#limits = this.#reservation.limits;
   }
 
-  /** Returns true if this agent has no range, and the members have acknowledged all that it has sent them. */
+  /** Returns true if this agent holds no range, and all its transfers to current members have been acknowledged. */
   isEmpty(): boolean {
     const { view } = this.#membership.agreement;
     const isSending = this.#transfers.values().some(({ to }) => view.positionOf(to) >= 0);
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
   }
 
-  /** Returns false if only late arrivals can move in this run, and none is on its way. That is nearly always so. */
+  /** Returns false if this run can hand over only late arrivals and none is pending, which is the usual case. */
   needsTurns(): boolean {
     return this.#limits.length + this.#loose.length + this.#transfers.size > 0;
   }
@@ -82,7 +82,7 @@ export class RunHandover {
     return hasNewOrders;
   }
 
-  /** Takes a report of the engine. It is absent if the engine's process has died, together with its ranges. */
+  /** Processes the engine's report on its ranges. `report` is undefined if the engine's process died and lost them. */
   report(run: RunRecord, report: RangeReport | undefined, isLast: boolean, atMs: number): void {
     this.#held = report?.held ?? [];
     this.#usedUp = report?.usedUp ?? [];
@@ -144,12 +144,13 @@ export class RunHandover {
     const endsMs = this.#startsMs(run).map(
       (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
     );
-    // Late arrivals are made up after the end too. Agents that have finished would pass them to each other forever.
+    // Keep late arrivals even after the end, but not once the engine is closed, or finished agents would swap them
+    // forever.
     const keepsLate = !this.isClosed || this.#membership.own().state === "left";
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
       if (this.#isLate(range)) return keepsLate;
-      // What is left of a block costs only a gap.
+      // Drop the unused rest of a block when leaving. That only leaves a gap in the iteration numbers.
       const isLeftOver = !now.staysHere && this.#blocks.isBlock(range) && this.#blocks.requesterOf(range) === null;
       return nowMs < endsMs[range.pool]! && !isLeftOver;
     };
@@ -173,14 +174,14 @@ export class RunHandover {
     const mayAdd = (range: Range): boolean =>
       isCurrent && isReady && !this.isClosed && (this.#blocks.isBlock(range) || now.isInOwnZone(range.vu));
     const add = this.#route(destinationOf, mayAdd);
-    // The last agent of a zone would wait in vain for a recipient before it exits.
+    // Drop ranges that have no recipient, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    // A VU without rounds of its own must stop here too when it moves, because its new owner may get other rounds of it.
+    // Also release moving VUs that have used up their range, because the new owner may get more rounds for them.
     const usedUp = isCurrent ? this.#usedUp.filter((range) => isNeeded(range) && moves(range)) : [];
     this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);
     for (const [sequence, transfer] of this.#transfers) {
       const { to, ranges, sentAtMs } = transfer;
-      // A member that was removed may come back.
+      // Keep a transfer to a removed member without resending it, because that member may rejoin.
       if (nowMs < sentAtMs + HANDOVER.retryMs || this.#membership.agreement.view.positionOf(to) < 0) continue;
       transfer.sentAtMs = nowMs;
       this.#send(to, { kind: "transfer", sequence, view: 0, untilMs: 0, ranges });
@@ -188,8 +189,8 @@ export class RunHandover {
   }
 
   /**
-   * Fixed iterations move together with their VU. Numbers and rows serve any VU of an agent, so they move ahead of it and a
-   * newcomer's VUs need not wait, provided that this agent keeps some for its own.
+   * Fixed iterations move together with their VU. Iteration numbers and table rows can be used by any VU, so they move
+   * earlier and a newcomer's VUs need not wait for them. That applies only if this agent keeps some for its own VUs.
    */
   #destinations(now: Owners, soon: Owners): (range: Range) => MemberId | null {
     const early = new Set<number>();
@@ -200,13 +201,14 @@ export class RunHandover {
     return (range) => {
       const { pool, vu } = range;
       if (this.#blocks.isBlock(range)) return this.#blocks.requesterOf(range);
-      // A VU that moves logs in again with its row, which is worth it only to save its iterations.
+      // Keep a VU that has its own table row, since it would log in again elsewhere. Move it only if it cannot run
+      // here.
       if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(vu)) return null;
       return (early.has(pool) ? soon : now).destinationOf(vu);
     };
   }
 
-  /** Turns loose ranges into transfers, and returns those that the engine should get. It holds one range of each VU. */
+  /** Turns `#loose` ranges into transfers, and returns the ranges for the engine, which holds at most one range per VU. */
   #route(destinationOf: (range: Range) => MemberId | null, mayAdd: (range: Range) => boolean): Range[] {
     const [add, loose] = [[] as Range[], this.#loose.splice(0).sort((a, b) => a.from - b.from)];
     if (loose.length === 0) return add;
@@ -244,7 +246,7 @@ export class RunHandover {
     if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 
-  /** Takes over from the members that this agent backs up, and gives up what its own backup may have taken over. */
+  /** Takes over the ranges of removed members that this agent backs up, and drops any that our backup may have taken. */
   #followViews(nowMs: number): void {
     const forfeited = this.#reservation.follow(nowMs);
     if (forfeited.length > 0) {
@@ -256,7 +258,7 @@ export class RunHandover {
     for (const [primary, pair] of this.#backups) {
       const { agreement } = this.#membership;
       const removed = firstRemoved(pair, agreement, nowMs);
-      // The primary may run what it has reserved until its lease has certainly ended.
+      // Wait until the removed member's lease has certainly ended, because it may still run its reserved rounds.
       const mayRun = (agreement.followed(nowMs)?.number ?? 0) <= pair.view || agreement.isHolder(primary, nowMs);
       if (removed === "neither" || (removed === "primary" && mayRun)) continue;
       this.#backups.delete(primary);
@@ -264,7 +266,7 @@ export class RunHandover {
     }
   }
 
-  /** Keeps ranges as loose ones, without the rounds that were forfeited. */
+  /** Adds ranges to `#loose`, without the rounds that our backup may have taken over. */
   #keep(ranges: readonly Range[]): void {
     const forfeited = Map.groupBy(this.#forfeited, keyOf);
     for (const range of ranges) {

@@ -8,7 +8,7 @@ export class FlapDamping {
 
   /** Records that this agent was lost again. Returns how long it must wait before requesting to rejoin. */
   pauseMs(nowMs: number): number {
-    // Losses that appear to be in the future happened in another lineage whose time was ahead.
+    // Also drop entries that lie in the future. They were recorded in another swarm whose time was ahead.
     while (this.#lossesMs.length > 0 && (this.#lossesMs[0]! < nowMs - DAMPING.memoryMs || this.#lossesMs[0]! > nowMs))
       this.#lossesMs.shift();
     this.#lossesMs.push(nowMs);

@@ -29,8 +29,8 @@ export class FormerLineages {
   readonly #kept = new Map<LineageId, Agreement>();
 
   /**
-   * Remembers a lineage that this agent is leaving, unless the agent was its only member ever or never requested to
-   * join. After a join request it may have been admitted without knowing.
+   * Remembers a lineage that this agent is leaving, unless the agent was always alone in it or never asked to join. An
+   * agent that has asked may have been admitted without knowing it.
    */
   leave(agreement: Agreement, hasRequestedJoin: boolean): void {
     const { lineage, view } = agreement;

@@ -26,15 +26,14 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
   const [older, newer] = a.incarnation < b.incarnation ? [a, b] : [b, a];
   if (lacksDeparture(newer, older))
     return revised(newer, newer.state, Math.min(newer.fromMs, older.fromMs), older.untilMs);
-  // A record issued while the agent's share continues keeps the share's start time. After a removal, the times start
-  // afresh.
+  // If the agent was never removed, the newer record inherits the share's start time. A removal resets the times.
   const continues = newer.fromMs === NEVER && older.untilMs === NEVER;
   return continues ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
 }
 
 /**
- * Returns true if only the older record has the times of a leaver's last share. An agent that leaves while it is cut off
- * does not know that a view has removed it, and a peer that has been in another lineage has forgotten the share's start.
+ * Returns true if a leaver's newer record lacks share times that the older record has. That happens if the agent left
+ * while cut off and missed its removal, or if a peer was in another swarm and forgot when the share started.
  */
 function lacksDeparture(newer: MemberRecord, older: MemberRecord): boolean {
   if (newer.state !== "left" || older.untilMs === NEVER) return false;
@@ -61,7 +60,7 @@ export function revised(
   return made;
 }
 
-/** This caches the most recent revision of each record. */
+/** Caches the most recent result of `revised` for each record. */
 const revisions = new WeakMap<MemberRecord, MemberRecord>();
 
 /** Orders the states within one incarnation: "lost" overrides "left", which overrides "alive". */
@@ -69,7 +68,7 @@ function statePrecedence(record: MemberRecord): number {
   return record.state === "alive" ? 0 : record.state === "left" ? 1 : 2;
 }
 
-/** This is the subset of `Map` that is needed to store member records. */
+/** The subset of `Map` that is needed to store member records. */
 export interface Records {
   readonly size: number;
   get(id: MemberId): MemberRecord | undefined;
@@ -78,7 +77,7 @@ export interface Records {
   values(): Iterable<MemberRecord>;
 }
 
-/** This is the subset of `Set` that is needed to store member ids. */
+/** The subset of `Set` that is needed to store member ids. */
 export interface Ids {
   readonly size: number;
   has(id: MemberId): boolean;
@@ -105,9 +104,9 @@ export class Members {
   readonly #records: Records;
   /** The digest covers all known records and does not depend on the order in which they arrived. */
   #digest = 0;
-  /** Among the records evicted for lack of space, this is the one whose member departed last. */
+  /** Of the records evicted for lack of space, the one whose member departed last. */
   #lastEvicted: MemberRecord | null = null;
-  /** Maps each agent that a stored record names as a predecessor to the id of the latest such record. */
+  /** Maps the id of each dead agent to the id of the latest restarted agent that has replaced it. */
   readonly #replacedBy = new Map<MemberId, MemberId>();
   readonly #dropped: Dropped;
   readonly #self: MemberId | null;
@@ -123,7 +122,7 @@ export class Members {
     return this.#digest >>> 0;
   }
 
-  /** Returns the digest as a peer has it that does not know of this record. */
+  /** Returns the digest without this record, for comparison with a peer that does not have the record. */
   digestWithout(record: MemberRecord): number {
     return (this.#digest ^ digestOf(record)) >>> 0;
   }
@@ -228,7 +227,7 @@ export class Members {
     this.#digest ^= digestOf(record);
     this.hasZones ||= record.zone !== "";
     this.#records.set(record.id, record);
-    // An agent names its predecessors once, so that a peer cannot fill this table by changing its record.
+    // Accept an agent's predecessors only once, so that a peer cannot fill `#replacedBy` by changing its record.
     if (record.predecessors !== undefined && instead?.predecessors === undefined)
       for (const { id } of record.predecessors) this.#replacedBy.set(id, record.id);
     return record;
@@ -276,8 +275,8 @@ export function asAgreed(received: MemberRecord, member: ViewMember | undefined)
 }
 
 /**
- * Returns whether a record says that a member of this view was lost in another lineage, whose view numbers are
- * unrelated. Such a record would look like a permanent request to rejoin, so it is ignored. If this agent is merely
+ * Returns true if a record marks a current member as lost under a view number that we have not reached. It probably
+ * comes from another swarm and would look like a permanent request to rejoin, so it is ignored. If this agent is merely
  * behind, it will receive the record again.
  */
 export function wasLostElsewhere(received: MemberRecord, view: number): boolean {

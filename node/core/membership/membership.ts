@@ -1,7 +1,7 @@
-// Founds or follows a lineage, joins and leaves it, and applies its agreed views to the member records.
+// Founds, joins and leaves swarms, and applies the agreed views to the member records.
 //
-// A lineage is a sequence of views that began with one founder. Each agent starts as the founder of its own, and follows
-// an older or a busy one when it meets it. Its record asks to join, and it is a member once a view lists it.
+// A lineage is one swarm's sequence of views. Each agent starts by founding its own, and switches when it meets one
+// that is older or has a run. The agent's record then asks to join, and the agent is a member once a view lists it.
 
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
@@ -37,17 +37,15 @@ export class Membership {
   #foundings = 0;
   /** This agent last saw a majority, or started waiting for one, at this time. */
   #majorityMs: number;
-  /** These are the ids of the changed records that have not been gossiped to the neighbours yet. */
+  /** The ids of the changed records that have not been gossiped to the neighbours yet. */
   readonly #updates: Ids;
   /** These members have departed since the last call of `takeGone`. */
   readonly #gone: MemberId[] = [];
   readonly #neighbours: Neighbours;
-  /**
-   * This holds the share start times of members that a view has readmitted but whose new record has not arrived yet.
-   */
+  /** The share start times of members that a view has readmitted, but whose new record has not arrived yet. */
   readonly #admitted = new Map<MemberId, { readonly incarnation: number; readonly fromMs: number }>();
   readonly #damping = new FlapDamping();
-  /** This agent requests to rejoin at this time. The value is Infinity unless flap damping is delaying a rejoin. */
+  /** When this agent will ask to rejoin. It is Infinity unless the rejoin is being delayed after repeated failures. */
   #rejoinRequestMs = NEVER;
   readonly #pendingChanges: PendingChanges;
 
@@ -77,7 +75,7 @@ export class Membership {
     return own;
   }
 
-  /** Returns true if this agent has never had a vote, so that its peers accept nothing from it but its record. */
+  /** Returns true if this agent has never had a vote. Peers then accept only its own member record from it. */
   isNewcomer(): boolean {
     return !this.#agreement.chain.remembers(this.#self) && !this.hasVote(this.#self);
   }
@@ -113,8 +111,8 @@ export class Membership {
       if (member !== undefined && wasLostElsewhere(received, this.#agreement.view.number)) continue;
       const record = asAgreed(received, member);
       if (record.id === this.#self) {
-        // This agent derives its own state and times from the views. Only a higher incarnation matters, because it
-        // would override the agent's own updates.
+        // Ignore what peers say about this agent, but outbid a higher incarnation, which would override our own
+        // updates.
         if (record.incarnation > this.own().incarnation) this.#renew({}, record.incarnation + 1);
         continue;
       }
@@ -140,7 +138,7 @@ export class Membership {
     this.#agreement.noteDead(id, nowMs);
   }
 
-  /** A new view or a new agreement may list agents whose death was known before. */
+  /** Tells the agreement about all agents known to be dead, because a new view or a new `Agreement` may list them. */
   #noteAllReplaced(nowMs: number): void {
     for (const id of this.members.replaced()) this.#agreement.noteDead(id, nowMs);
   }
@@ -204,8 +202,8 @@ export class Membership {
   }
 
   /**
-   * Returns whether this agent should follow a peer's lineage instead of its own. `activity` is this agent's `rank`, as
-   * in `PeerStatus`. A waiting run belongs to no lineage and counts for neither side.
+   * Returns whether this agent should leave its swarm for a peer's. `activity` is this agent's `PeerStatus.rank`. A run
+   * that is still waiting to start belongs to no swarm and counts for neither side.
    */
   yieldsTo(peer: PeerStatus, activity: PeerStatus["rank"]): boolean {
     const { lineage } = this.#agreement;
@@ -214,21 +212,21 @@ export class Membership {
   }
 
   /**
-   * Follows another lineage as a non-member and prepares to join it, or resumes membership if its view still lists this
-   * agent. Returns whether the agent switched. `from` is fully trusted even if it is not a member, because adoptions
-   * are not gossiped again and those of dead members must be known.
+   * Switches to another lineage and prepares to join it, or resumes membership if its view still lists this agent.
+   * Returns whether the agent switched. `from` is trusted even if it is not a member, because acknowledgements of views
+   * are gossiped only once, and this agent needs those of dead members too.
    */
   follow(lineage: Lineage, state: Frame, from: MemberId, nowMs: number): boolean {
     const chain = state.chain === undefined ? null : Chain.of(state.chain);
     if (chain === null) return false;
     const isListed = chain.current.positionOf(this.#self) >= 0;
-    // A lineage without a majority admits no agent, and agents would pull each other back into it forever. The
-    // exception is a busy lineage that may need this agent for its majority.
+    // Do not follow a swarm without a majority: it cannot admit anyone, and agents would pull each other back into it
+    // forever. The exception is a swarm with a run in which this agent has a vote, which may restore the majority.
     const hasVote = isListed || (this.hasVote(this.#self, chain.current) && !this.#formerLineages.find(lineage));
     if (!showsMajority(chain, state.heartbeats ?? []) && !(hasVote && state.peerStatus?.rank === 2)) return false;
     if (isListed) return this.#rejoin(lineage, state.members ?? [], from, nowMs);
-    // The sender is behind, and following it could make this agent vote twice in one view. A newer view is safe, and it
-    // supersedes the remembered state.
+    // Refuse a view older than the one we remember from this lineage, because we could then vote twice in one view. A
+    // newer view is safe, and replaces the remembered state.
     if (chain.current.number < (this.#formerLineages.find(lineage)?.view.number ?? 0)) return false;
     this.#switchLineage(
       new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped),
@@ -299,14 +297,15 @@ export class Membership {
   }
 
   /**
-   * Processes the members, views and votes in a frame from a peer of this lineage. This data is not signed, so only
-   * agents with a vote in the current view are trusted. The frame is "untrusted" if another one sent such data.
+   * Processes the members, views and votes in a frame from a peer in this swarm. This data is not signed, so it is
+   * accepted only from agents with a vote. Returns "untrusted" if an agent without a vote sent such data.
    */
   hear(frame: Frame, from: MemberId, nowMs: number): "trusted" | "untrusted" {
     if (frame.chain !== undefined && this.#mayFollowAgain(frame.chain))
       this.follow(this.#agreement.lineage, frame, from, nowMs);
     const longLeaseUntil = frame.peerStatus?.longLeaseUntil;
-    // This is accepted from any peer, because it only delays a takeover and must reach every agent that hears of its sender.
+    // Accept news of a long lease from any peer. It can only delay a takeover, and must spread with its sender's
+    // frames.
     if (longLeaseUntil !== undefined) this.#agreement.slowdown.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
@@ -316,8 +315,8 @@ export class Membership {
   }
 
   /**
-   * Returns whether a newcomer that has reached no member yet takes a newer state from any peer, as it did the first one.
-   * Otherwise all agents that start together would queue at the founder, which is the only member that they know.
+   * Returns true if this newcomer has no link to a member yet and may take a newer state from any peer. Otherwise all
+   * agents that start together would queue at the founder, which is the only member that they know.
    */
   #mayFollowAgain(data: ChainData): boolean {
     if (this.hasRequestedJoin || !this.isNewcomer() || this.own().state === "left") return false;
@@ -362,13 +361,13 @@ export class Membership {
   }
 
   /**
-   * Returns whether to accept a newer view from a non-member that belongs to that view. This requires that all known
-   * members appear to be gone and that this agent has no vote in that view that it could forget.
+   * Returns whether to accept a newer view from an agent that is in that view but not in ours. All known members must
+   * appear to be gone, and this agent must have cast no vote that it would forget by doing so.
    */
   #acceptsStateFrom({ current }: Chain, from: MemberId, nowMs: number): boolean {
     if (this.#agreement.isMember() && nowMs < this.#majorityMs + DISSOLVE_MS) return false;
     if ([...this.#out.links].some((id) => this.#isMember(id))) return false;
-    // A non-member has cast no votes, even if members that are now gone admitted it without its knowledge.
+    // If this agent is not a member, it has cast no votes, even if it was admitted without learning of it.
     return current.positionOf(from) >= 0 && !(this.#agreement.isMember() && current.positionOf(this.#self) >= 0);
   }
 
@@ -393,8 +392,7 @@ export class Membership {
     if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
       this.#majorityMs = nowMs;
-    // An agent that has never had a vote is not bound to an active run. A non-member that hears a majority may be
-    // admitted soon.
+    // Stay in this swarm if it has a run in which we have had a vote, or if we hear a majority that may soon admit us.
     const isBound = !isIdle && !this.isNewcomer();
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
     const waitMs = this.#agreement.slowdown.scale(DISSOLVE_MS, "capped");

@@ -38,9 +38,8 @@ export class Neighbours {
 
   /**
    * Marks a member as unreachable because it is silent or refused a dial. Until a new view is agreed, this agent also
-   * links to the members that will replace it in the rings. Otherwise an agent that lost all its neighbours at once
-   * could not vote on that view, and a bare majority needs every vote. The substitute loses the same neighbour from the
-   * other side, so both ends want the link.
+   * links to the next member in the ring. Otherwise an agent that lost all its neighbours at once could not vote, and a
+   * bare majority needs every vote. That next member has lost the same neighbour, so both ends want the link.
    */
   markUnreachable(id: MemberId): void {
     if (this.#unreachable.has(id)) return;
@@ -66,15 +65,15 @@ export class Neighbours {
   }
 
   /**
-   * Returns the members that will be this agent's neighbours once it is admitted together with the others that wait.
-   * If those were left out of the rings, hundreds of newcomers would all link to the same few members.
+   * Returns the members that will be this agent's neighbours once it and all other waiting agents are admitted. Without
+   * counting the other waiting agents, hundreds of newcomers would all link to the same few members.
    */
   #contacts(view: AgreedView): MemberId[] {
     const isMember = (id: MemberId): boolean => view.positionOf(id) >= 0;
     const waiting = this.#members.all().filter(({ id, state }) => state === "alive" && !isMember(id));
     const future = neighbours(this.#self, [...view.ids, ...waiting.map(({ id }) => id), this.#self]).filter(isMember);
     if (future.length >= MIN_CONTACTS) return future;
-    // The oldest link of every newcomer leads to the same founder.
+    // Prefer the newest links, because the oldest link of every newcomer leads to the same founder.
     const linked = [...this.#out.links].filter(isMember).reverse();
     const preferred = new Set([...future, ...linked, ...firstInHashOrder(this.#self, view.ids, MIN_CONTACTS)]);
     return [...preferred].slice(0, MIN_CONTACTS);

@@ -82,8 +82,8 @@ export class PendingChanges implements ViewRequests {
   }
 
   /**
-   * Returns whether a join request is current. A removed member must have seen its removal before it can rejoin. A leaver
-   * is still pending in the turn that adopts the view without it, and must not be taken for a joiner then.
+   * Returns whether a join request is still valid. A removed member must have seen its removal before it can rejoin.
+   * The state is checked because a leaver is still in `#pending` during the turn that removes it.
    */
   #mayJoin({ id, view, state }: MemberRecord): boolean {
     const last = this.#chain?.newestWith(id);

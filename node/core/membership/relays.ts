@@ -1,14 +1,14 @@
-// Tells from their addresses which members are relays, and which can be reached only through one.
+// Works out from their addresses which members are relays, and which members can be reached only through a relay.
 //
-// Both marks are libp2p's own addresses for a circuit.
+// Both are marked with libp2p's `/p2p-circuit` address.
 
 import type { MemberId, MemberRecord } from "../records.ts";
 import type { Members } from "./members.ts";
 
-/** On its own, this address says that other networks cannot dial the agent. After an address, it says that they can there. */
+/** As a whole address, this means "reachable only through a relay". As a suffix, it marks the agent's public address. */
 export const CIRCUIT = "/p2p-circuit";
 
-/** Each relay holds a connection to every agent that only dials out, and all but one of them may fail at once. */
+/** The number of relays. Each keeps a connection to every outbound-only agent, so one surviving relay is enough. */
 const RELAYS = 3;
 
 type Addressed = Pick<MemberRecord, "addresses">;

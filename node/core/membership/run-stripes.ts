@@ -27,19 +27,19 @@ export function zoningOf(spec: Pick<RunSpec, "plan" | "level">, members: Pick<Me
   const zoneOf = (member: ViewMember): string | null => {
     if (!canRun(member, spec)) return "";
     const record = members.get(member.id);
-    // A placeholder has no protocol level.
+    // A record with another protocol level is only a placeholder (see members.ts), so the zone is still unknown.
     return record !== undefined && levelOf(record) === levelOf(member) ? record.zone : null;
   };
   return zones && { zones, stripes: stripesOfZones(spec.plan), zoneOf };
 }
 
-/** The members at these positions of a view share a part of the circle. Nobody owns it if there are none. */
+/** The members at `positions` in a view divide `stripe` among themselves. If there are none, nobody sends its load. */
 export interface Group {
   readonly stripe: Stripe;
   readonly positions: readonly number[];
 }
 
-/** Returns a group for each zone, in the order of the circle. Without zones, all members form one. */
+/** Returns one group per zone, in stripe order. Without zones, all members form a single group. */
 export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>, zoning?: Zoning): Group[] {
   const present = [...members.keys()].filter((position) => !absent.has(members[position]!.id));
   if (zoning === undefined) return [{ stripe: { low: 0, width: CIRCLE }, positions: present }];

@@ -1,6 +1,6 @@
-// Decides the steps of one run that must be prepared: who runs its setup, when its load starts, which members are
-// absent from it, and who runs its teardown. Only the first member in the run's hash order decides, and only under a
-// lease. Every decision goes into the run's record, so the next member continues if that one is lost.
+// Directs a run that needs preparation: decides who runs its setup, when its load starts, which members are left out as
+// not ready, and who runs its teardown. Only the first member in the run's hash order decides, and only under a lease.
+// Every decision is stored in the run's record, so the next member can continue if the director is lost.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
@@ -26,7 +26,7 @@ import type { AgreedView } from "../view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** What the members of a view answered to a gather. A member that has reported and is not ready has refused the run. */
+/** The members' responses to a poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {
   readonly view: AgreedView;
   readonly heard: ReadonlySet<MemberId>;
@@ -37,7 +37,7 @@ export interface Poll {
   readonly zoneOf: (id: MemberId) => string | undefined;
 }
 
-/** The director waits for the members to be ready, for some to become ready during the run, or for the load to drain. */
+/** What the director waits for: members to be ready ("start"), latecomers ("absences"), or the load to end ("drain"). */
 type Awaited = "start" | "absences" | "drain";
 
 export type Change = Partial<RunControl> | null;
@@ -49,10 +49,10 @@ export class Director {
   #order: { readonly view: AgreedView; readonly ids: readonly MemberId[] } | null = null;
   #awaited: { readonly what: Awaited; readonly sinceMs: number } | null = null;
   #pollAtMs = NEVER;
-  /** Polls are frequent after this time and then slow down. */
+  /** When `hurry` was last called. Polls are frequent right after that, and then slow down. */
   #hurriedAtMs = 0;
   #polledView: AgreedView | null = null;
-  /** In this view, every member has either its share or no prospect of one. */
+  /** A view in which every member is either ready or unable to run the plan, so that no more polling is needed. */
   #settledView: AgreedView | null = null;
   #hasQuorumSinceMs = NEVER;
 
@@ -72,7 +72,7 @@ export class Director {
     return this.#order.ids.find((id) => !agreement.isExcluded(id) && fits(id));
   }
 
-  /** Returns the change that is due without asking the members. That is the end of a phase that cannot pass. */
+  /** Returns a change that needs no poll: it fails an overdue setup or teardown, or aborts after a failed setup. */
   decide(run: RunRecord, nowMs: number): Change {
     const phase = isActive(run, nowMs) ? "setup" : "teardown";
     const record = run.control[phase];
@@ -168,7 +168,7 @@ export class Director {
       return this.#attempt(run, "setup", poll, nowMs);
     const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
     if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
-    // A member that was just removed still has a share under the followed view, for as long as its lease may last.
+    // Include members that were just removed, because they keep their share for as long as their lease may last.
     const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);
     const absent = [...sharing].filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
     if (absent.length === 0) this.#settledView = view;
@@ -176,14 +176,14 @@ export class Director {
   }
 
   #attempt(run: RunRecord, phase: Phase, { ready, zoneOf }: Poll, nowMs: number): Change {
-    // An agent of a zone without a weight may have no route to the target, so it is the last choice.
+    // Prefer an agent in one of the plan's zones, because other agents may have no route to the target.
     const hasWeight = (id: MemberId): boolean => run.spec.plan.zones?.some(({ name }) => name === zoneOf(id)) ?? true;
     const member = this.first(run, (id) => ready.has(id) && hasWeight(id)) ?? this.first(run, (id) => ready.has(id));
     const attempt = (run.control[phase]?.attempt ?? 0) + 1;
     return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
   }
 
-  /** A member that has not responded keeps what it has, because it may be sending its share. */
+  /** Updates which members are left out as not ready. A member that did not respond is unchanged, as it may be sending. */
   #reviseAbsences({ spec, control }: RunRecord, { view, heard, ready }: Poll, nowMs: number): Change {
     const known = new Map(control.absences?.map((absence) => [absence.member, absence]));
     const changed = view.members.flatMap((one): Absence[] => {

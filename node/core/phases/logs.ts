@@ -1,5 +1,5 @@
-// Spreads the console lines of runs over the links, so that every agent can show the lines of the whole swarm. Each
-// agent limits its own lines to its part of the swarm's rate, and all lines that it forwards to the whole of that rate.
+// Gossips the console lines of runs, so that every agent can show those of the whole swarm. Lines are rate-limited:
+// each agent may write its share of the swarm's rate, and forwards other agents' lines up to the whole rate.
 
 import type { Frame } from "../frame.ts";
 import { LOGS } from "../limits.ts";
@@ -8,7 +8,7 @@ import type { LogLine, MemberId, RunId } from "../records.ts";
 
 type Text = Pick<LogLine, "level" | "text">;
 
-/** The lines of one member are at least this far apart, so that their times tell them apart. */
+/** The timestamps of one member's lines differ by at least this much, so that each timestamp identifies a line. */
 const STEP_MS = 0.001;
 
 /** A token bucket that a long line may overdraw. It also counts the lines that it has refused. */
@@ -35,7 +35,7 @@ export class Logs {
   readonly #out: Outbox;
   readonly #own = new Budget();
   readonly #others = new Budget();
-  /** A member's lines travel in order on every path, so those up to its newest one have been seen. */
+  /** The time of each member's newest line. Lines arrive in order, so any line that is not newer is a duplicate. */
   readonly #newestMs = new Map<MemberId, number>();
   #lines: LogLine[] = [];
   #units = 0;
@@ -50,7 +50,7 @@ export class Logs {
     return this.#lines.toSorted((a, b) => a.atMs - b.atMs);
   }
 
-  /** Takes lines of this agent, which is one of `writers` members that may be writing in a swarm of `size`. */
+  /** Rate-limits and spreads this agent's lines. `writers` of the swarm's `size` members share the rate. */
   write(lines: readonly Text[], writers: number, size: number, nowMs: number): void {
     const taken: Text[] = [];
     for (const { level, text } of lines) {
@@ -60,7 +60,7 @@ export class Logs {
     this.#spread(this.#stamped(taken, nowMs), null);
   }
 
-  /** Says how many lines were left out since the last one, because no further line may follow to say it. */
+  /** Reports the number of dropped lines now. That normally happens with the next line, but there may be none. */
   flush(nowMs: number): void {
     this.#spread(this.#stamped(notice(this.#own, "its"), nowMs), null);
     this.#keep(this.#stamped(notice(this.#others, "other agents'"), nowMs));

@@ -24,12 +24,12 @@ export class Participant {
   readonly #report: OwnReport;
   #readyAtMs = LONG_AGO;
   /**
-   * After this agent has answered a query during the run with "not ready", the others may be about to take over its
-   * share. It therefore takes none until this time, unless it has learned of its absence.
+   * After this agent has answered "not ready" during the run, the others may be about to take over its load. So it
+   * sends nothing until this time, unless the run's record already says when it is left out.
    */
   #heldUntilMs = LONG_AGO;
   #hasGivenReason = false;
-  /** This holds the latest attempt of each phase that this agent has begun. */
+  /** The latest attempt at each phase that this agent has started. */
   readonly #begun = new Map<Phase, PhaseRecord>();
   #running: Phase | null = null;
 
@@ -84,7 +84,7 @@ export class Participant {
     return Math.min(this.#heldUntilMs, absence?.fromMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Begins the phase that the record gives to this agent, and cancels one that it no longer does. */
+  /** Starts the setup or teardown if the run's record assigns it to this agent, and cancels one that it no longer does. */
   follow(run: RunRecord, nowMs: number): void {
     const { id, plan } = run.spec;
     const wanted = PHASES.find((phase) => this.#isWanted(run, phase, nowMs));

@@ -25,7 +25,7 @@ import { Participant } from "./participant.ts";
 import { segmentsWithout, isComputable } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
-/** The arrival of a member's record is no event here, so a share that waits for one is computed again at this interval. */
+/** A member's record arrives without an event, so a share that needs the member's zone is recomputed at this interval. */
 const RECORD_POLL_MS = 50;
 
 export interface Deps {
@@ -37,7 +37,7 @@ export interface Deps {
   readonly results: Results;
   /** Changes a run's control register and announces it. */
   amend(run: RunRecord, change: Partial<RunControl>): void;
-  /** Gives the load engine its assignments anew. */
+  /** Sends the load engine new assignments for all runs. */
   reassign(): void;
   /** Returns how far this agent's swarm time may be from that of any neighbour. */
   clockErrorMs(): number;
@@ -48,7 +48,7 @@ interface Tracked {
   readonly zoneReport: ZoneReport;
   readonly logs: Logs;
   readonly director: Director;
-  /** This is null before the run is prepared here, and after its files were released. */
+  /** Null before this agent starts to prepare the run, and after the run's files have been released. */
   participant: Participant | null;
 }
 
@@ -62,7 +62,7 @@ export class Phases {
     this.#deps = deps;
   }
 
-  /** Notes how long before its start this agent's engine must receive a run that was published here. */
+  /** Records how long before the start the engines need a run that was published on this agent. */
   published(run: RunId, leadMs: number): void {
     const { director } = this.#track(run);
     director.leadMs = Math.max(director.leadMs, leadMs);
@@ -80,7 +80,7 @@ export class Phases {
         director.hurry(nowMs);
         return this.#deps.reassign();
       case "phaseEnded": {
-        // The lines and the results go out first, so that an agent that sees the phase end can also have them.
+        // Send the logs and results first, so that an agent that sees the phase end already has them.
         logs.flush(nowMs);
         report.addSeries(input.result.series);
         const change = participant?.ended(input.phase, input.result, nowMs) ?? null;
@@ -98,7 +98,8 @@ export class Phases {
       }
       case "observed":
         report.observe(run, input);
-        // An engine that has run out of iterations sends no further snapshot that could carry the observation.
+        // Report now, because an engine that has run out of iterations sends no more snapshots to carry the
+        // observation.
         if (report.isDone && isActive(run, nowMs)) this.#report(run);
     }
   }
@@ -166,7 +167,7 @@ export class Phases {
     return membership.agreement.hasLease(nowMs) && director.first(run, (id) => !absent.has(id)) === self;
   }
 
-  /** Prepares new runs, follows their records, directs those for which this agent is first, and releases ended ones. */
+  /** Prepares new runs, runs the phases assigned to this agent, directs the runs that it leads, and releases ended runs. */
   turn(nowMs: number): void {
     const { runs } = this.#deps;
     this.#nextMs = Number.POSITIVE_INFINITY;
@@ -189,7 +190,7 @@ export class Phases {
     return Math.min(this.#nextMs, this.#reassignAtMs);
   }
 
-  /** Lets the director act on any finished gather of its run, since each one tells who is ready. */
+  /** Passes any finished collection of results to the run's director, because each one shows which members are ready. */
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
     if (!needsPreparation(run.spec) || !this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
@@ -202,7 +203,8 @@ export class Phases {
       heard: idsOf(collected.heard, true),
       ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
-      // A late report is awaited for longer than the teardown can wait.
+      // Start the teardown after a while even if a report is missing, because the wait for that report would outlast
+      // it.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
     };
@@ -259,7 +261,7 @@ export class Phases {
     const { id } = known.spec;
     const { director } = this.#track(id);
     if (!this.#directs(known, nowMs)) {
-      // Neither a new lease nor the loss of the director is an event here, so both are checked at intervals.
+      // Poll, because there is no event for gaining a lease or for the loss of the current director.
       const waitMs = director.first(known) === self ? MIN_DIRECTOR_POLL_MS : WINDOW_MS;
       this.#nextMs = Math.min(this.#nextMs, nowMs + waitMs);
       return;
@@ -271,7 +273,7 @@ export class Phases {
     this.#nextMs = Math.min(this.#nextMs, change === null ? director.nextMs(run, nowMs) : nowMs, nowMs + WINDOW_MS);
   }
 
-  /** Ends this agent's part in a run that is over. The files stay for as long as iterations may still be in flight. */
+  /** Ends this agent's part in a run that is over. The run's files are kept while iterations may still be in flight. */
   #wind(run: RunRecord, participant: Participant, nowMs: number): void {
     const { id, planHash } = run.spec;
     participant.cancel(id);

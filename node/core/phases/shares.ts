@@ -1,5 +1,5 @@
-// Computes this agent's share of a run that has zones, or from which some members are absent. All members know the same
-// views, zones and absences, so every arrival still has one owner.
+// Computes this agent's share of a run that has zones or leaves out unready members. All members know the same views,
+// zones and unready members, so every arrival still has exactly one owner.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -13,7 +13,7 @@ import type { AgreedView } from "../view/view.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
-/** Returns the segments of `self`, which has no share before `readyFromMs`. */
+/** Returns the stripes of member `self` over time. It has none before `readyFromMs` or during its `absences`. */
 export function segmentsWithout(
   absences: readonly Absence[],
   self: MemberId,

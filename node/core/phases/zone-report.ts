@@ -11,7 +11,7 @@ import { emptyZoneSeries, zoneSeries } from "../summary/zones.ts";
 
 export class ZoneReport {
   readonly #membership: Membership;
-  /** The records of members that were lost and have returned no longer show that their zone was empty meanwhile. */
+  /** Zones that had no agent at some time. They are stored because member records no longer show that after a rejoin. */
   readonly #emptyZones = new Set<string>();
   readonly #folding = new Folding();
 

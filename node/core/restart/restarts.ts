@@ -1,8 +1,8 @@
-// Lets a run go on when most of its agents are killed and start again. docs/internals/membership.md has an example.
+// Lets a run continue when most of its agents are killed and restart. docs/internals/membership.md has an example.
 //
-// A restarted agent is a new member with a new id, so the dead one's results, ranges and stripe are treated as after any
-// crash. It inherits only the vote: until a view has removed its *predecessor*, it votes in that member's place. The shell
-// vouches that the predecessor is dead and that the stable state is the last one that it wrote.
+// A restarted agent is a new member with a new id, so the dead agent's results and load are handled as after any crash.
+// The new agent inherits only the vote: it votes in place of its *predecessor* until a view removes that member. The
+// shell guarantees that the predecessor is dead and that the state on disk is the last one that it wrote.
 
 import type { Agreement } from "../agreement/agreement.ts";
 import { RECENT_PREDECESSORS, RESTART_DAMPING } from "../limits.ts";
@@ -17,9 +17,9 @@ export class Restarts {
   readonly #out: Outbox;
   readonly #membership: Membership;
   readonly #runs: Runs;
-  /** This is what the disk holds. */
+  /** The state that is currently on disk. */
   #state: StableState | null;
-  /** This agreement has everything that the state has, so the state may be overwritten from it. */
+  /** The agreement that has caught up with `#state`. Only this agreement may overwrite the state on disk. */
   #agreement: Agreement | null = null;
   #runsDigest = 0;
   #restartsMs: readonly number[];
@@ -35,21 +35,21 @@ export class Restarts {
     this.#isCounted = inherited === null;
   }
 
-  /** Takes up the predecessor's vote once this agent follows its lineage. Call this before the turn's frames are made. */
+  /** Takes over the predecessor's vote once this agent is back in its swarm. Call this before building the turn's frames. */
   resume(nowMs: number): void {
     const { agreement, hasRequestedJoin } = this.#membership;
     const state = this.#state;
     if (state === null || !this.#isBehindState() || !hasRequestedJoin) return;
     if (!this.#isCounted) this.#dampCrashLoop(nowMs);
     agreement.take({ commits: state.commits }, nowMs);
-    // A vote in an older view would ignore the promises made there, which were not kept.
+    // Catch up before voting. The predecessor's promises in older views were not stored, so we could break them.
     if (agreement.view.number < state.view || !state.runs.every((run) => this.#knows(run))) return;
     const predecessors = state.agents.filter((id) => id !== this.#membership.own().id);
     agreement.resume(predecessors, agreement.view.number === state.view ? state.promises : null);
     this.#agreement = agreement;
   }
 
-  /** Has the state written if it has changed, before any frame of this turn is sent. A swarm without a run needs none. */
+  /** Has the shell store the state if it has changed, before any frame of this turn is sent. Without a run, none is kept. */
   store(isIdle: boolean, nowMs: number): void {
     const { agreement } = this.#membership;
     if (isIdle || this.#membership.hasLeft()) return this.#forget();
@@ -59,7 +59,7 @@ export class Restarts {
     if (isSame && promises === this.#state?.promises && this.#runs.digest() === this.#runsDigest) return;
     this.#agreement = agreement;
     this.#runsDigest = this.#runs.digest();
-    // A view that this agent has not seen yet may have admitted one of the recent ones.
+    // Keep the most recent predecessors too, because a view that this agent has not seen may have admitted one of them.
     const kept = predecessors.filter((id, i) => chain.remembers(id) || i >= predecessors.length - RECENT_PREDECESSORS);
     this.#write({
       lineage: lineage.id,
@@ -72,15 +72,16 @@ export class Restarts {
     });
   }
 
-  /** A member has a vote of its own, and needs nothing that a predecessor has promised. */
+  /** Returns true if the predecessor's stored vote is yet to be taken over. A member has its own vote and needs none. */
   #isBehindState(): boolean {
     const { agreement } = this.#membership;
     return agreement !== this.#agreement && agreement.lineage.id === this.#state?.lineage && !agreement.isMember();
   }
 
   /**
-   * A start or a higher rate applies once a quorum has it, and only dead agents may have made up that quorum. The others
-   * would then repeat the numbers that those have sent, so this agent does not vote until it has learnt the same.
+   * Returns true if this agent knows the run's start and rate changes that its predecessor knew. Perhaps only dead
+   * agents knew them, and the survivors would then repeat arrivals. So this agent does not vote until it has learnt
+   * them.
    */
   #knows({ id, startAtMs, rateChanges }: KnownRun): boolean {
     const run = this.#runs.get(id);
@@ -90,7 +91,7 @@ export class Restarts {
     return knowsStart && rateChanges.every((change) => known.rateChanges.includes(change));
   }
 
-  /** Each crash of a member costs its share for seconds, so an agent that keeps crashing votes but waits to join. */
+  /** Delays the join of an agent that keeps crashing, because each crash loses its load for seconds. It still votes. */
   #dampCrashLoop(nowMs: number): void {
     const { memoryMs, free, firstMs, maxMs } = RESTART_DAMPING;
     this.#isCounted = true;
@@ -103,7 +104,7 @@ export class Restarts {
     this.#out.push({ kind: "joinPostponed", restarts: this.#restartsMs.length, forMs: untilMs - nowMs });
   }
 
-  /** The state of another lineage stays, because a restarted agent begins in one of its own. */
+  /** Deletes the stored state, unless it is another swarm's: a restarted agent is alone at first and still needs it. */
   #forget(): void {
     if (this.#isJoinPostponed) this.#membership.hastenJoin();
     this.#isJoinPostponed = false;

@@ -4,16 +4,16 @@ import type { Plan } from "../../plan/types.ts";
 import type { Decision, RunControl } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
 
-/** A run keeps its newest decisions. This exceeds `MAX_FACTORS`, and 100 runs with as many fit into one hello. */
+/** A run keeps this many of its newest decisions. That exceeds `MAX_FACTORS`, and 100 such runs fit into one frame. */
 export const MAX_DECISIONS = 256;
-/** More misses of one decision are stored as one that covers the whole circle. Each takes about 30 bytes. */
+/** If a decision has more misses, they are merged into one that covers all arrivals. Each takes about 30 bytes. */
 export const MAX_MISSES = 4096;
 
 type Decisions = RunControl["decisions"];
 
-/** Returns the part of a run's change that has the members acknowledge it. */
+/** Returns the `decisions` field that makes members acknowledge a change, or nothing if the change needs no receipts. */
 export function toAcknowledge({ onMinority, scenarios }: Plan, decision: Decision): Pick<RunControl, "decisions"> {
-  // The numbers of VUs' iterations do not depend on the rate.
+  // Missing a rate change is harmless without an arrival-rate scenario, since VUs number their iterations themselves.
   const isHarmless = decision.rate !== undefined && !scenarios.some(({ executor }) => "curve" in executor);
   return isHarmless || onMinority === "hold" ? {} : { decisions: [decision] };
 }
@@ -39,7 +39,7 @@ function union(a: readonly Decision[], b: readonly Decision[]): Decision[] {
     .slice(-MAX_DECISIONS);
 }
 
-/** Two members may close one decision. Each list of misses is safe by itself, so the shorter one wins. */
+/** Picks between two versions of a decision that different members finalised. Each is safe, so fewer misses win. */
 function preferred(a: Decision, b: Decision): Decision {
   if (a.misses === undefined || b.misses === undefined) return isOpen(a) ? b : a;
   if (a.misses.length !== b.misses.length) return a.misses.length < b.misses.length ? a : b;

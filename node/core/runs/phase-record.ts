@@ -8,8 +8,8 @@ import type { Absence, PhaseRecord, RunControl, RunRecord, RunSpec } from "../re
 const mayUseSecrets = new WeakMap<Plan, boolean>();
 
 /**
- * Returns whether an agent needs more than the plan to take part in a run. A text that only looks like the use of a
- * secret does no harm, because every agent is then ready at once.
+ * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown or secrets. A
+ * false match of `secret.` in the text is harmless, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
   if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
@@ -35,8 +35,8 @@ export function recordLength({ spec, control }: RunRecord): number {
 }
 
 /**
- * Returns `winner`, which is `a` or `b`, with the phases and absences of both. The setup goes with the start time, so
- * that a result that arrives late cannot replace the one that the load already uses.
+ * Returns `winner`, which is `a` or `b`, with the phases and absences of both. If the start times differ, the winner's
+ * setup is kept, so that a late result cannot replace the one that the load already uses.
  */
 export function withPhases(winner: RunControl, a: RunControl, b: RunControl): RunControl {
   const isSameStart = a.startAtMs === b.startAtMs && a.lineage === b.lineage;
@@ -47,13 +47,13 @@ export function withPhases(winner: RunControl, a: RunControl, b: RunControl): Ru
   return { ...winner, ...(setup && { setup }), ...(teardown && { teardown }), ...(absences && { absences }) };
 }
 
-/** A result wins over an attempt that is under way, and one that passed over one that did not. */
+/** Prefers an attempt that passed, then one that has any result, then the later attempt. */
 function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): PhaseRecord | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   const rank = ({ result }: PhaseRecord): number => (result === undefined ? 0 : result.outcome === "passed" ? 2 : 1);
   const order = rank(a) - rank(b) || a.attempt - b.attempt;
   if (order !== 0) return order > 0 ? a : b;
-  // An agent that does not know `timedOut` passes the result on without it.
+  // Prefer the copy with `timedOut`, because older agents drop that field when they forward the result.
   if (attemptText(a) === attemptText(b)) return b.result?.timedOut && !a.result?.timedOut ? b : a;
   return attemptText(a) < attemptText(b) ? a : b;
 }
@@ -78,8 +78,8 @@ function attemptText(record: PhaseRecord | undefined): string {
 }
 
 /**
- * Returns a string that is equal for equal phases and absences. It is empty if there are none. Agents compare its
- * digest, so it leaves out `timedOut` and `exception`, which some of them do not know.
+ * Returns a string that is equal for equal phases and absences, or "" if there are none. Agents compare its digest, so
+ * it leaves out `timedOut` and `exception`, which older agents do not know.
  */
 export function phasesText({ setup, teardown, absences, abort }: RunControl): string {
   if ((setup ?? teardown ?? absences ?? abort) === undefined) return "";

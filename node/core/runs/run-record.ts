@@ -17,7 +17,7 @@ import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
-/** The agents' last reports are due this long after the graceful stop. Only a living agent's is awaited for longer. */
+/** Final reports are due this long after the graceful stop. The swarm waits longer only for agents that are alive. */
 const CLOSING_GRACE_MS = 2000;
 
 /**
@@ -170,10 +170,7 @@ export function runStateAt(run: RunRecord, nowMs: number): RunState {
   return run.control.startAtMs === null || nowMs < run.control.startAtMs ? "scheduled" : "running";
 }
 
-/**
- * Picks one of two specs of a run that two agents published at the same moment. All agents pick the same one, whichever
- * arrives first.
- */
+/** Picks one of two specs that two agents published for the same run. All agents pick the same one in any order. */
 export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   if (a.publishedAtMs !== b.publishedAtMs) return a.publishedAtMs < b.publishedAtMs ? a : b;
   return a.author <= b.author ? a : b;

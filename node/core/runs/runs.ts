@@ -39,17 +39,14 @@ export class Runs {
   readonly #runs = new Map<RunId, RunRecord>();
   readonly #onForget: (run: RunId) => void;
   readonly #dropped: Dropped;
-  /**
-   * This maps discarded runs to their end times, so that their ids are not reused and late gossip does not bring them
-   * back.
-   */
+  /** The end times of discarded runs, so that their ids are not reused and late gossip does not bring them back. */
   readonly #forgotten = new Map<RunId, number>();
   #lineage: LineageId = "";
-  /** These runs were active here but continue in another lineage that started them earlier. */
+  /** Runs that were active in this swarm, but continue in another swarm that started them earlier. */
   readonly #ceded = new Set<RunId>();
-  /** This counts the run records that were refused for lack of space or because of impossible times. */
+  /** Counts the run records that were refused for lack of space or because of impossible times. */
   refused = 0;
-  /** This caches `digest` and `lineageDigest`. */
+  /** Caches `digest` and `lineageDigest`. */
   #digests: readonly [number, number] | null = [0, 0];
 
   /** `onForget` is called for each run that is discarded to make space for newer ones. */
@@ -58,7 +55,7 @@ export class Runs {
     this.#dropped = dropped;
   }
 
-  /** This is the lineage that this agent follows. Runs started in another lineage are stored but not executed. */
+  /** The swarm that this agent belongs to. Runs started in another swarm are stored but not executed. */
   get lineage(): LineageId {
     return this.#lineage;
   }
@@ -85,10 +82,9 @@ export class Runs {
   }
 
   /**
-   * Returns this agent's activity, as in `PeerStatus`. It is called for every frame. A ceded run counts as activity,
-   * which keeps this agent out of the other lineage: its engine has finished that run and would not generate a share of
-   * it. A run counts from its preparation to the end of its teardown, so that a minority that is cut off during setup
-   * cannot start it too.
+   * Returns 2 if this agent has a run and otherwise 0, as in `PeerStatus.rank`. It is called for every frame. A run in
+   * `#ceded` counts, which keeps this agent out of the other swarm, where its engine would not send its share. A run
+   * counts from preparation to teardown, so that a minority that is cut off during setup cannot start it too.
    */
   activity(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
@@ -116,8 +112,8 @@ export class Runs {
   }
 
   /**
-   * Returns whether a run that was ceded to a peer's lineage is still active there, by that lineage's time. An agent
-   * that has finished a run must not get a share of it.
+   * Returns true if a run that we gave up to the peer's swarm is still active there, by that swarm's time. This agent
+   * must not join that swarm then, because its engine has finished the run and could not send a share.
    */
   hasCeded({ lineage, sentAtMs }: PeerStatus): boolean {
     for (const id of this.#ceded) {
@@ -171,7 +167,7 @@ export class Runs {
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
     // Runs of other lineages count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
-    // The results of setups count only against new runs, because a peer's run that has been accepted must be stored.
+    // Count setup results only for a run published here (`times` is 1). A run that a peer has accepted must be stored.
     const used = times === 1 ? lengthOf(active) : characters(active);
     return active.length < times * MAX_ACTIVE_RUNS && used + document.length <= times * MAX_PLAN_CHARACTERS;
   }
@@ -201,8 +197,8 @@ export class Runs {
    * Merges a run record. Returns the merged record if anything changed, and null otherwise. Refused records are
    * counted.
    *
-   * The key of a forgotten run cannot name another run. An agent that has not met the swarm yet cannot know that, so a
-   * run that it publishes under such a key is withdrawn.
+   * The idempotency key of a forgotten run must not be reused. An agent that has not met the swarm yet cannot know
+   * that, so a run that it publishes under such a key is withdrawn.
    */
   merge(received: RunRecord, nowMs: number): RunRecord | null {
     const known = this.#runs.get(received.spec.id);
@@ -224,7 +220,7 @@ export class Runs {
   }
 
   #take(received: RunRecord, nowMs: number): RunRecord | null {
-    // No agent would publish this many runs or a run with such times, so a peer is flooding the swarm.
+    // Refuse too many runs, or impossible times. No correct agent publishes those, so a peer is flooding the swarm.
     const hasRoom = isActive(received, nowMs)
       ? this.hasRoomFor(received.spec.document, nowMs, PEER_RUNS_FACTOR)
       : this.#isWorthKeeping(received, nowMs);
@@ -260,9 +256,9 @@ export class Runs {
 
   /**
    * Returns the run id for a plan that is being published. An idempotency key always names the same run, whatever the
-   * plan. Without a key, the id is that of the plan's active run, or a new one made from the plan's hash and the time.
-   * Two agents that get the same plan at the same moment therefore create one run, and old runs need not be remembered.
-   * With `joins`, a key that has no run yet takes the plan's active run too, and so does a later request without a key.
+   * plan. Without a key, the id is that of the plan's active run, or else is made from the plan's hash and the time, so
+   * two agents that get the same plan at once create one run and old runs need not be remembered. With `joins`, a new
+   * key also gets the plan's active run, and later requests without a key can join the run that it creates.
    */
   idFor(name: string, planHash: string, keyHash: string | null, nowMs: number, joins = false): RunId {
     if (keyHash !== null && !joins) {
@@ -283,10 +279,10 @@ export class Runs {
   }
 
   /**
-   * Finds a duplicate: two active runs of one plan that different agents published at almost the same time, on either
-   * side of an `ID_WINDOW_MS` boundary or under two keys that join. Returns the one to end, or null if there is no duplicate. That is the waiting
-   * one if only one has a start time, and otherwise the one with the later id. An ended run has no duplicate, because
-   * republishing its plan is intentional.
+   * Finds two active runs of one plan that different agents published at almost the same time, with different ids
+   * because of an `ID_WINDOW_MS` boundary or two `joins` keys. Returns the run to end, or null. That is the waiting run
+   * if only one has a start time, and otherwise the one with the later id. Ended runs are ignored, since a rerun is
+   * intended.
    */
   duplicateToEnd(run: RunRecord, nowMs: number): RunRecord | null {
     if (!isActive(run, nowMs)) return null;
@@ -297,7 +293,7 @@ export class Runs {
     return duplicate.spec.id < run.spec.id ? run : duplicate;
   }
 
-  /** Returns the duplicate in whose favour a run has been withdrawn or is about to be, or null if there is none. */
+  /** If the run `id` has been or will be withdrawn as a duplicate, returns the run that remains. Otherwise returns null. */
   preferredTo(id: RunId, nowMs: number): RunRecord | null {
     const run = this.#runs.get(id);
     if (run === undefined) return null;
@@ -348,7 +344,7 @@ export class Runs {
     this.#runs.delete(id);
     this.#ceded.delete(id);
     this.#digests = null;
-    // A run that claims to have ended before it was published must not be mistaken for a later run with the same id.
+    // Use at least the time of publishing, or late gossip about this run could be mistaken for a new run with its id.
     this.#forgotten.set(id, Math.max(endAtMs(run), run.spec.publishedAtMs));
     if (this.#forgotten.size > FORGOTTEN_KEPT) this.#forgotten.delete(this.#forgotten.keys().next().value!);
     this.#dropped.runs++;

@@ -14,7 +14,7 @@ type Scaling = RunControl["scaling"];
 export function laterScaling(a: Scaling, b: Scaling): Scaling {
   if (a === undefined || b === undefined) return a ?? b;
   if (a.orderedAtMs !== b.orderedAtMs) return a.orderedAtMs > b.orderedAtMs ? a : b;
-  // Any order would do for changes of the same instant, but all releases that share a run must use the same one.
+  // The tie-break for simultaneous changes is arbitrary, but must be the same in all releases that can share a run.
   const [left, right] = [a, b].map(({ factors }) => factors.filter(({ ramp }) => ramp !== undefined).length);
   if (left !== right) return left! > right! ? a : b;
   return scalingText(a) <= scalingText(b) ? a : b;

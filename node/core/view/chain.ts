@@ -46,8 +46,8 @@ export class Chain {
   }
 
   /**
-   * Returns the previous view and, if one failure shrank the swarm over several views, the views back to the one before
-   * the failure. The newest comes first.
+   * Returns the previous view, newest first. If one failure shrank the swarm over several views, the list continues
+   * back to the last view before that failure.
    */
   justBefore(): AgreedView[] {
     const { current } = this;

@@ -7,13 +7,10 @@ import type { ViewMember } from "../frame.ts";
 import type { MemberId, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
-/** This is the level of this release. It rises with the first feature in node/plan/required-level.ts that needs more. */
+/** The protocol level of this release. Raise it when node/plan/required-level.ts gets a feature that needs more. */
 export const PROTOCOL_LEVEL = 4;
 
-/**
- * This is part of the protocol. An agent that renewed its record ten times a second would need 13 years to reach the
- * next level.
- */
+/** Part of the protocol. An agent that renewed its record ten times a second would take 13 years to overflow a level. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;
 
 export function firstIncarnation(level: number): number {
@@ -28,7 +25,7 @@ export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pi
   return levelOf(agent) >= level;
 }
 
-/** Returns true if an agent votes for a view that takes effect as late as `SLOW_ACTIVATION_WINDOWS` says. */
+/** Returns true if the agent's release is new enough to vote for a view delayed by `SLOW_ACTIVATION_WINDOWS`. */
 export function knowsSlowActivation(agent: Pick<ViewMember, "incarnation">): boolean {
   return levelOf(agent) >= 4;
 }

@@ -92,7 +92,7 @@ export class AgreedView {
     return this.members[this.positionOf(id)];
   }
 
-  /** `position` must be a member's, so one that came from a peer has to be validated first. */
+  /** Asserts that `position` is valid, so validate a position from a peer before calling this. */
   memberAt(position: number): ViewMember {
     const member = this.members[position];
     assert(member !== undefined, "a position belongs to a member of its view");
@@ -114,7 +114,7 @@ export class AgreedView {
     return doubled > this.size || (doubled === this.size && has(set, 0));
   }
 
-  /** Checks a set on which a decision rests. If the other members were a quorum too, they could decide the opposite. */
+  /** Asserts that `set` is a quorum and that the remaining members are not, so that they cannot decide the opposite. */
   assertQuorum(set: Bitset): void {
     assert(this.isQuorum(set), "a decision has a quorum");
     assert(!this.isQuorum(complement(set, this.size)), "any two quorums share a member");
@@ -145,8 +145,7 @@ export class AgreedView {
       .map((member, position) => ({ ...member, weight: weights.get(position) ?? member.weight }))
       .filter((_, position) => !removed.has(position));
     const members = [...kept, ...change.added].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // A view never takes effect before its predecessor, because members only release shares to that view's newcomers
-    // when it takes effect.
+    // A view must not take effect before the previous one, because the previous view's shares are released only then.
     const fromWindow = Math.max(change.fromWindow, this.fromWindow);
     const next = AgreedView.of({ number: this.number + 1, fromWindow, members });
     this.#successor = { key, view: next };

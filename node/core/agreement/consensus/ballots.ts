@@ -38,7 +38,7 @@ export function boundFrom(ballot: number): number {
   return ballot + LOCKED_WINDOWS;
 }
 
-/** Returns 52 bits that tell the few proposals of one ballot apart. The result is never 0. */
+/** Returns a 52-bit hash of a change, enough to distinguish the few proposals of one ballot. The result is never 0. */
 function digestOf(key: string): number {
   return 1 + hash32(key, 1) * 2 ** 20 + (hash32(key, 2) >>> 12);
 }
@@ -49,20 +49,20 @@ interface Proposal {
   readonly ballot: number;
   readonly change: ViewChange;
   readonly key: string;
-  /** This is 0 for a change that is always sent in full. */
+  /** A hash that replaces a large change in repeated messages. It is 0 for a small change, which is always sent in full. */
   readonly digest: number;
   readonly votes: Uint32Array;
   readonly locks: Uint32Array;
   /** True if any member is known to have locked this proposal. */
   isLocked: boolean;
   isUnsent: boolean;
-  /** True once this agent has gossiped the change. Later neighbours get it with their link. */
+  /** True once this agent has gossiped the full change. A neighbour that connects later gets it on connecting. */
   wasSent: boolean;
 }
 
 /**
- * Holds the ballots on the successor of one view. Safety rests on three rules: a member's ballot numbers only rise, and
- * the two that are marked "Safety rule" below.
+ * Holds the ballots that decide the next view. Safety rests on three rules: a member votes only in ever higher ballots,
+ * plus the two rules that are marked "Safety rule" below.
  */
 export class Ballots {
   readonly #view: AgreedView;
@@ -74,18 +74,16 @@ export class Ballots {
   readonly #byKey = new Map<string, Map<number, Proposal>>();
   #updates: Proposal[] = [];
   #vote: Proposal | null = null;
-  /** Assertions rest on this record of the agent's last lock, because a peer could forge its bit in `locks`. */
+  /** This agent's last lock. Assertions use it instead of the gossiped `locks` bitmap, which a peer could forge. */
   #lock: Proposal | null = null;
   /** This agent casts no further vote in a ballot with this number or a lower one. */
   #floor = Number.NEGATIVE_INFINITY;
-  /** These are the window of this agent's last vote or lock, and the window in which it may retry the same change. */
+  /** The window of this agent's last vote or lock, and the window from which it may vote for the same change again. */
   #votedWindow = 0;
   #retryWindow = 0;
   #timeoutWindows = TIMEOUT_WINDOWS;
 
-  /**
-   * The proposal table has overflowed at this ballot number. New proposals up to it are dropped unless they are locked.
-   */
+  /** The ballot number at which the proposal table overflowed. New unlocked proposals up to this number are dropped. */
   #fullUpTo = Number.NEGATIVE_INFINITY;
 
   readonly #dropped: Dropped;
@@ -98,12 +96,12 @@ export class Ballots {
     this.#dropped = dropped;
   }
 
-  /** Returns what this agent must not forget. The result is the same object until the next vote or lock. */
+  /** Returns the Paxos state that must survive a restart. It is the same object until the next vote or lock. */
   get promises(): Promises {
     return this.#promises;
   }
 
-  /** Goes on voting for the member at `position`, which has made these promises. */
+  /** After a restart, continues to vote for the dead member at `position`, bound by that member's `promises`. */
   resume(position: number, promises: Promises = NO_PROMISES): void {
     assert(this.#vote === null, "an agent votes for only one member of a view");
     this.#promises = promises;
@@ -287,7 +285,7 @@ export class Ballots {
     return highest;
   }
 
-  /** A message about a change that this agent has dropped is as good as lost, and the next ballot repeats the change. */
+  /** Finds a proposal by its hash. If it is unknown, the message is ignored, and the next ballot repeats the change. */
   #withDigest({ ballot, changeDigest }: Ballot): Proposal | null {
     for (const one of this.#proposals) if (one.ballot === ballot && one.digest === changeDigest) return one;
     return null;

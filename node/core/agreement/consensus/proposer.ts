@@ -63,7 +63,8 @@ export class Proposer {
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
     else if (this.#isStale) {
-      // A lost member's share is missing until the view takes effect. Older agents ignore a ballot with a longer lead.
+      // Use the longer delay only if no lost member's load is waiting for the view, and no agent is too old to accept
+      // it.
       const isSlow = hasRun && slowdown.isActive && isEmpty(excluded) && view.members.every(knowsSlowActivation);
       const leadWindows = isSlow ? SLOW_ACTIVATION_WINDOWS : ACTIVATION_WINDOWS;
       this.#candidate = candidateOf(view, excluded, window, this.#requests, leadWindows);
@@ -71,10 +72,10 @@ export class Proposer {
     this.#isStale = false;
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
-    // Members that are short of CPU learn of joiners so slowly that each candidate seems settled, although all differ.
+    // During a CPU shortage, members hear of joiners so slowly that their candidates look settled but all differ.
     const isCheap = wanted.added.length <= (slowdown.isActive ? 1 : MAX_SMALL_CHANGE);
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
-    // A restarted agent votes for its predecessor's removal only together with its own admission.
+    // Remove lost members first, unless one was restarted: its successor votes only for a change that also admits it.
     if (!isEmpty(excluded) && !this.#requests.hasReplaced(view))
       return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
     const turnOf = (ms: number): number => Math.floor(windowOf(ms) / slowdown.scale(1, "capped"));

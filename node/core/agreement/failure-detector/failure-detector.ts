@@ -1,5 +1,5 @@
-// This file holds the observer's side of failure detection. `FailureDetector` decides whether an observed member is
-// silent or has closed its links, and `LocalSuspicions` turns these findings into versioned messages.
+// Detects failures of the members that this agent monitors. `FailureDetector` decides whether a member is silent or has
+// closed its links, and `LocalSuspicions` turns these findings into versioned messages.
 
 import type { Suspicion } from "../../frame.ts";
 import {
@@ -24,7 +24,7 @@ interface Watched {
   /** The member's silence is measured from this time. */
   heardMs: number;
   reported: Suspicion["kind"];
-  /** The member's timeout is longer by this much, because a frame of it came late at `lateAtMs`. */
+  /** `extraMs` extends this member's timeout, because one of its frames arrived late at the time `lateAtMs`. */
   extraMs: number;
   lateAtMs: number;
 }
@@ -34,18 +34,15 @@ export class FailureDetector {
   readonly #watched = new Map<MemberId, Watched>();
   #lastTurnMs: number;
   /**
-   * This is how late this agent's own turns have recently been. A slow agent extends its timeouts so that it does not
+   * How late this agent's own event loop has recently been. A slow agent extends its timeouts so that it does not
    * suspect healthy members (Lifeguard, arXiv 1707.00788).
    */
   #lagMs = 0;
-  /** This is the last time at which this agent was isolated, meaning that it heard almost none of its neighbours. */
+  /** The last time at which this agent was isolated, meaning that it heard almost none of its neighbours. */
   #isolatedAtMs = Number.NEGATIVE_INFINITY;
-  /** This is the last time at which this agent had a recent majority of heartbeats. */
+  /** The last time at which this agent had recent heartbeats from a majority. */
   #majorityMs = Number.NEGATIVE_INFINITY;
-  /**
-   * This is the round-trip time to the neighbours. It extends the timeout, because retransmissions take longer on slow
-   * links.
-   */
+  /** The round-trip time to the neighbours. It extends the timeout, because retransmissions take longer on slow links. */
   #roundTripMs = 0;
   readonly #slowdown: TimeoutScale;
 
@@ -77,7 +74,7 @@ export class FailureDetector {
     watched.reported = "none";
   }
 
-  /** Cancels the slack of idle mode, because all members are now expected to send frames at the normal interval. */
+  /** Cancels the extra time that idle mode allowed, because members must now send frames at the normal interval. */
   becomeActive(nowMs: number): void {
     for (const watched of this.#watched.values()) watched.heardMs = Math.min(watched.heardMs, nowMs);
   }
@@ -121,8 +118,8 @@ export class FailureDetector {
     const found: MemberId[] = [];
     const sinceMs = nowMs - this.#timeoutMs();
     if (hearsMajority) {
-      // A bare majority is complete only late in each window, so a short gap between majorities is not isolation. After
-      // a longer gap the links need time to recover.
+      // With barely a majority alive, it is reached only late in each window, so a short gap between majorities does
+      // not count as isolation. After a longer gap, the links need time to recover.
       if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#isolatedAtMs)
         this.#isolatedAtMs = Number.NEGATIVE_INFINITY;
       this.#majorityMs = nowMs;
@@ -183,13 +180,13 @@ export class FailureDetector {
   }
 
   /**
-   * Returns how long a neighbour may be silent before short-lease mode begins. A lagging agent subtracts its lag,
-   * because its frames arrived before it processed them and the other members count from the arrival. The correction is
-   * capped at `STALL_MS`, because a longer stall starts short-lease mode anyway.
+   * Returns how long a neighbour may be silent before short-lease mode begins. This agent's own lag is subtracted,
+   * because frames arrived earlier than they were processed, and the other members count from the arrival. The
+   * correction is capped at `STALL_MS`, because a longer stall starts short-lease mode anyway.
    */
   #degradedAfterMs(): number {
     const isAlone = this.#watched.size === 1;
-    // In a view of two the other member takes over without a spare window, so the whole lag is subtracted.
+    // With only two members, the other one takes over without a safety margin of one window, so subtract the whole lag.
     const lateMs = Math.max(0, Math.min(this.#lagMs, STALL_MS) - (isAlone ? 0 : WINDOW_MS));
     return (isAlone ? DEGRADED_ALONE_MS : DEGRADED_MS) - lateMs;
   }
@@ -210,11 +207,11 @@ export class LocalSuspicions {
   readonly #self: MemberId;
   readonly #chain: Chain;
   /**
-   * This is the version of the last suspicion or withdrawal. It starts from the clock, so that versions keep rising if
-   * the agent rebuilds its agreement state.
+   * The version of the last suspicion or withdrawal. It starts at the current time, so that versions keep rising even
+   * if the agent rebuilds its agreement state.
    */
   #version: number;
-  /** This agent currently suspects these members, including those that it no longer observes. */
+  /** The members that this agent currently suspects, including any that it no longer monitors. */
   readonly #suspected = new Set<MemberId>();
 
   constructor(self: MemberId, chain: Chain, nowMs: number) {
@@ -223,7 +220,7 @@ export class LocalSuspicions {
     this.#version = Math.floor(nowMs);
   }
 
-  /** Returns the suspicion to gossip, or null if this agent observes `target` in no remembered view. */
+  /** Returns the suspicion to gossip, or null if this agent is not assigned to monitor `target` in any recent view. */
   suspect(target: MemberId, kind: "silent" | "closed"): Suspicion | null {
     this.#suspected.add(target);
     return this.#message(target, kind);

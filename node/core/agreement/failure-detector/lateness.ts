@@ -1,11 +1,11 @@
-// This file decides from the delays of an agent's own turns whether it is short of CPU. One stall is no shortage,
-// however long it is, because a paused process or a large plan causes that too.
+// Detects that an agent is short of CPU, from how late its timers fire. A single stall does not count, however long it
+// is, because a paused process or a large plan also causes one.
 
 import { SLOWDOWN, SILENT_MS, WINDOW_MS } from "../../limits.ts";
 
-/** All times are local, because they must outlast a change of lineage. */
+/** All times use the local clock, because swarm time jumps when the agent joins another swarm. */
 export class Lateness {
-  /** This is a leaky bucket of the recent delays, as of `#lateAtMs`. */
+  /** A leaky bucket of the recent delays, last updated at `#lateAtMs`. */
   #debtMs = 0;
   #lateAtMs = Number.NEGATIVE_INFINITY;
   #shortAtMs = Number.NEGATIVE_INFINITY;

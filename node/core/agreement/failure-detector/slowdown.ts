@@ -6,7 +6,7 @@
 
 import { LEASE_WINDOWS, SLOWDOWN } from "../../limits.ts";
 
-/** This is all that the owner of a timeout needs to know of the slowdown. */
+/** The part of `Slowdown` that code needs in order to stretch a timeout. */
 export type TimeoutScale = Pick<Slowdown, "factor" | "isActive" | "scale">;
 
 export class Slowdown {
@@ -24,7 +24,7 @@ export class Slowdown {
     return this.#factor > 1;
   }
 
-  /** Stretches a timeout, in any unit. A timeout that users wait for is "capped", and grows by less. */
+  /** Multiplies a timeout, in any unit, by the factor. Use "capped" for timeouts that users wait for, to limit growth. */
   scale(timeout: number, how: "full" | "capped" = "full"): number {
     return timeout * (how === "full" ? this.#factor : Math.min(this.#factor, SLOWDOWN.maxCappedFactor));
   }
@@ -44,9 +44,9 @@ export class Slowdown {
   }
 
   /**
-   * Records that a heartbeat of `window` grants a long lease, which no link failure shortens. Every later
-   * frame says until when, and its receivers pass that on. A member that takes over a share has heard later heartbeats
-   * from at least one member of each quorum, so it knows of every long lease that a quorum has granted.
+   * Records that a heartbeat of `window` grants a long lease, which a link failure does not shorten. Every later frame
+   * carries the lease's end, and receivers pass it on. A member that takes over load has heard later heartbeats from at
+   * least one member of each quorum, so it knows of every long lease that a quorum has granted.
    */
   grant(window: number): void {
     this.#longLeaseUntil = Math.max(this.#longLeaseUntil, window + LEASE_WINDOWS);

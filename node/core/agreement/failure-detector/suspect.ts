@@ -20,10 +20,7 @@ export interface Suspect {
   readonly entries: Map<MemberId, Entry>;
   /** Counts the suspecting observers for the current view and for the views just before it. Null until first needed. */
   tallies: readonly Tally[] | null;
-  /**
-   * True if the first pass of the exclusion fixpoint excluded this member, so that a further suspicion cannot change
-   * the result.
-   */
+  /** True if the first pass of `Suspicions.#fixpoint` excluded this member. More suspicions then change nothing. */
   isExcludedInFirstPass: boolean;
   /**
    * Caches whether the member's links count as closed, and until when that holds without new input. Null until first
@@ -36,7 +33,7 @@ export interface Suspect {
 
 export interface Backlog {
   readonly list: readonly Suspicion[];
-  /** The cached list expires at this time, when one of its withdrawals no longer has to be sent. */
+  /** The cached `list` expires at this time, because a withdrawn suspicion in it then no longer needs to be sent. */
   readonly untilMs: number;
 }
 

@@ -25,8 +25,8 @@ export class Suspicions {
   /** Maps each member to the last time at which an observer suspected it as "closed". */
   readonly #closedMs = new Map<MemberId, number>();
   /**
-   * These suspects have not refuted their latest suspicion. They are kept in a separate set because every turn scans
-   * them, and there may be thousands of other suspects.
+   * Suspects from which no heartbeat has disproved the latest suspicion. They have a set of their own because every
+   * turn scans them, and there may be thousands of other suspects.
    */
   readonly #unrefuted = new Set<Suspect>();
   #updates: Suspicion[] = [];
@@ -40,8 +40,8 @@ export class Suspicions {
   /** These members of the current view have sent no heartbeat for `MUTE_WINDOWS` windows. */
   #mute: Bitset = EMPTY_BITSET;
   /**
-   * True if the view has been in effect for so long that an absent member cannot have been lost together with the
-   * members of earlier views.
+   * True once the view is old enough that an absent member cannot have failed in the same event as the members that
+   * recent views removed.
    */
   #isViewOld = false;
   #excluded: Bitset | null = null;
@@ -66,7 +66,7 @@ export class Suspicions {
     const known = this.#suspected.get(target.id)?.entries.get(observer.id);
     if (known !== undefined && known.suspicion.version >= suspicion.version) {
       this.#versions.note({ ...suspicion, version: known.suspicion.version }, view);
-      // The sender has missed the withdrawal, and other members may have too, so the withdrawal is gossiped again.
+      // The sender missed that this suspicion was withdrawn. Others may have too, so gossip the withdrawal again.
       const isMissed = suspicion.kind !== "none" && backlogUntilMs(known) <= nowMs;
       if (isMissed) this.#enter(this.#suspectOf(target.id), observer.id, { ...known, heardMs: nowMs });
       return false;
@@ -182,8 +182,8 @@ export class Suspicions {
   }
 
   /**
-   * Returns the excluded members of the current view: those that are mute, those with enough unrefuted suspicions from
-   * observers that are not excluded themselves, and absent ones that have no observer left.
+   * Returns the members that are considered lost: those with no heartbeat for `MUTE_WINDOWS`, those suspected by enough
+   * observers that are not lost themselves, and those with no recent heartbeat and no observer left.
    */
   excluded(): Bitset {
     this.#excluded ??= this.#suspected.size === 0 && isEmpty(this.#mute) ? EMPTY_BITSET : this.#fixpoint();
@@ -192,7 +192,7 @@ export class Suspicions {
 
   /**
    * Sets which members have sent heartbeats recently. Absent observers are not counted, because suspicions from the far
-   * side of a partition cannot arrive. Mute members are excluded without any suspicion.
+   * side of a partition cannot arrive. Members in `mute` have long sent none, and are excluded without a suspicion.
    */
   presence(present: Bitset | null, mute: Bitset = EMPTY_BITSET, isViewOld = false): void {
     const isKnown =
@@ -205,10 +205,9 @@ export class Suspicions {
   }
 
   /**
-   * Refutes the "silent" suspicions against members whose recent heartbeats have arrived, and returns true if there
-   * were any. Without this rule, a majority that hears the minority but is not heard by it would believe the minority's
-   * suspicions and vote itself out. A single "closed" suspicion prevents the refutation, because the last heartbeat of
-   * a crashed member is still recent.
+   * Dismisses "silent" suspicions of members whose recent heartbeats have arrived, and returns true if there were any.
+   * Otherwise, in a one-way partition, the majority would believe the minority's suspicions and vote itself out.
+   * Nothing is dismissed if any observer reports "closed", because a crashed member's last heartbeat is still recent.
    */
   refute(recentSenders: () => Bitset): boolean {
     const before = this.#unrefuted.size;
@@ -297,7 +296,7 @@ export class Suspicions {
     const counting = emptyBitset(size);
     if (this.#present === null) counting.fill(-1);
     else insertAll(counting, this.#present);
-    // All agents process the suspects in the same order, so if two members suspect each other, the first in the view
+    // All agents process suspects in the same order. If two members suspect each other, the one first in the view
     // stays.
     let open = (this.#inOrder ??= this.#ordered());
     for (let isFirst = true, before = 0; isFirst || open.length < before; isFirst = false) {
@@ -321,9 +320,9 @@ export class Suspicions {
   }
 
   /**
-   * Excludes each absent member whose observers are all absent or excluded too. No remaining member could suspect it
-   * until a later view gave it new observers, which would then have to wait out a full timeout. While the view is new,
-   * the member's observers in the views just before it are checked in the same way.
+   * Excludes each absent member whose observers are all absent or excluded too. Nobody could suspect such a member
+   * until a later view assigned new observers, which would then have to wait a full timeout. While the view is new, the
+   * member's observers in the preceding views are checked in the same way.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Bitset): void {
     const { current } = this.#chain;
@@ -336,8 +335,8 @@ export class Suspicions {
   }
 
   /**
-   * A refutation holds until the member is absent. It need not be renewed in each window, because heartbeats arrive
-   * late in a large, quiet swarm.
+   * A member that disproved a suspicion stays cleared until it is absent. It needs no new heartbeat in each window,
+   * because heartbeats arrive late in a large, quiet swarm.
    */
   #isRefuted(suspected: Suspect): boolean {
     return suspected.position >= 0 && !this.#unrefuted.has(suspected) && !this.#isAbsent(suspected.position);
@@ -361,7 +360,7 @@ export class Suspicions {
     const found = [tally(current, position, current, isSuspecting)];
     for (const view of this.#chain.justBefore()) {
       const before = view.positionOf(member.id);
-      // In a view of two a single observer decides. That must not carry over into a larger view.
+      // Skip earlier views of two members, in which a single observer's suspicion is enough to exclude a member.
       if (before >= 0 && view.size > 2) found.push(tally(view, before, current, isSuspecting));
     }
     return found;

@@ -11,7 +11,7 @@ import type { AgreedView } from "../../view/view.ts";
  */
 const MIN_OBSERVERS_FOR_HALF = 6;
 
-/** A tally covers the observers of one member in one view. There are at most ten, two in each ring. */
+/** Records which of one member's observers suspect it, in one view. A member has at most ten observers. */
 export interface Tally {
   /** Holds each observer's position in the current view, or -1 if it has been removed. */
   readonly positions: readonly number[];
@@ -73,8 +73,7 @@ export function areTooFew({ positions, suspectingBits }: Tally, isAbsent = false
  * are present and not excluded (null means all), so that the majority side of a partition can decide alone.
  *
  * With few observers more than half are required; otherwise two of four would evict healthy members at 20 % packet
- * loss. One observer out of several suffices only if the member is also absent, because its missing heartbeats are a
- * second witness.
+ * loss. A single suspicion suffices only if the member is also absent, because its missing heartbeats confirm it.
  */
 export function isOutvoted(counted: Tally, counting: Bitset | null, isAbsent = false): boolean {
   if (areTooFew(counted, isAbsent)) return false;

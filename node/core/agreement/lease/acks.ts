@@ -16,22 +16,19 @@ interface ViewAcks {
   readonly since: Uint16Array;
   readonly baseWindow: number;
   missing: number;
-  /**
-   * This is an upper bound of the values in `since`. After all members have been heard, later heartbeats change
-   * nothing.
-   */
+  /** An upper bound of the values in `since`. Once all members have been heard, later heartbeats change nothing. */
   latest: number;
 }
 
 interface ReportedAdoption {
   readonly view: number;
-  /** This is the last window in which the agent may have sent a heartbeat under an older view. */
+  /** The last window in which the agent may have sent a heartbeat under an older view. */
   readonly untilWindow: number;
 }
 
-/** A view can be acknowledged up to this many windows before it takes effect, which is more than occurs in practice. */
+/** Offsets in `since` start this many windows before the view takes effect. No real acknowledgement comes that early. */
 const EARLY_WINDOWS = 64;
-/** This factor combines a view number and a window into one cache key. It exceeds every window up to the year 10000. */
+/** The cache key is view number * `KEY_WINDOWS` + window. This exceeds every window number until the year 10000. */
 const KEY_WINDOWS = 2 ** 40;
 /** View numbers are reduced modulo this value to keep the cache key an exact integer. It exceeds `CHAIN_KEPT`. */
 const KEY_VIEWS = 64;
@@ -92,10 +89,10 @@ export class Acks {
    * the end of `untilWindow`. Returns true if the report was new.
    */
   noteReported(id: MemberId, view: number, untilWindow: number): boolean {
-    // Adopting the oldest remembered view, or an older one, rules out no view that the agent might still hold.
+    // Ignore a report about the oldest remembered view or an earlier one, since the agent may then still use any view.
     const before = this.#reported.get(id)?.view ?? 0;
     if (view === before || (before === 0 && view <= this.#chain.oldest.number)) return false;
-    // The latest report counts, not the highest: an earlier one may come from another lineage with its own view
+    // Keep the latest report, not the highest, because an earlier one may come from another swarm with other view
     // numbers.
     if (view > this.#chain.oldest.number) this.#reported.set(id, { view, untilWindow });
     else this.#reported.delete(id);
@@ -104,8 +101,8 @@ export class Acks {
   }
 
   /**
-   * Records that a member's process has ended by `untilWindow`. It then follows no view and renews no lease, which is as good
-   * as acknowledging every view. Returns true if that was new.
+   * Records that a member's process has ended by `untilWindow`. A dead member sends no load and renews no lease, so it
+   * counts as having acknowledged every view. Returns true if this was not known yet.
    */
   noteDead(id: MemberId, untilWindow: number): boolean {
     if (this.#deadAfter.has(id) || !this.#chain.remembers(id)) return false;
@@ -135,8 +132,8 @@ export class Acks {
   }
 
   /**
-   * Returns the members of `view` that had adopted a newer view before `beforeWindow`, or were bound by their lock by
-   * then. These members cannot have renewed any lease under `view` in that window.
+   * Returns the members of `view` that had stopped sending heartbeats under it before `beforeWindow`, because they had
+   * adopted or locked a newer view. These members cannot have renewed any lease under `view` in that window.
    */
   movedOn(view: AgreedView, beforeWindow: number): Bitset {
     const key = (view.number % KEY_VIEWS) * KEY_WINDOWS + beforeWindow;

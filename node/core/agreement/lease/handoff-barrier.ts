@@ -1,6 +1,6 @@
-// Decides when a part of the circle is free. A member may use it only after every member that had it in an older view has
-// acknowledged a newer view or has certainly lost its lease. Silence proves neither. A lease is certainly lost once,
-// for its whole length, so many members have excluded its holder or left its view that the others are no quorum.
+// Decides when load can be taken over. A member may use a stripe only after each previous owner has acknowledged a
+// newer view or has certainly lost its lease. Silence proves neither. A lease is certainly lost once the members that
+// could still renew it (that neither excluded the owner nor left its view) have lacked a quorum for a whole lease.
 
 import { LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
@@ -19,7 +19,7 @@ export class HandoffBarrier {
   readonly #acks: Acks;
   readonly #renewals: Renewals;
   readonly #suspicions: Suspicions;
-  /** Maps each member whose links closed to the window before which its short lease had certainly ended. */
+  /** For each member whose links closed, the window by which its short lease had certainly ended. */
   readonly #ended = new Map<MemberId, number>();
   #seenAcks = -1;
 
@@ -32,9 +32,9 @@ export class HandoffBarrier {
   }
 
   /**
-   * Records the members whose short lease certainly ends before `window`. A closed link counts as a hint for only a few
-   * seconds, but a lease that has ended stays ended until a majority renews it. Up to the window `longLeaseUntil`,
-   * any member may hold a long lease, so hints prove nothing.
+   * Records the members whose short lease certainly ends before `window`. The result is stored because a report of a
+   * closed link expires after a few seconds, whereas an ended lease stays ended until a majority renews it. Closed
+   * links prove nothing up to the window `longLeaseUntil`, because any member may hold a long lease until then.
    */
   observe(window: number, nowMs: number, longLeaseUntil = 0): void {
     for (const id of this.#suspicions.closed(nowMs)) {
@@ -52,8 +52,8 @@ export class HandoffBarrier {
   }
 
   /**
-   * This cheap test returns true if no member's renewal can be ruled out in `window` under the newest view that the
-   * member may hold, so that the full check can be skipped.
+   * A cheap test that lets `observe` skip the full check. Returns true if, under the member's newest view, a quorum may
+   * have renewed every member's lease in `window`.
    */
   #mayHaveBeenRenewed(id: MemberId, window: number): boolean {
     const view = this.#chain.newestWith(id);
@@ -65,7 +65,7 @@ export class HandoffBarrier {
     const older = this.#chain.all().filter((one) => one.number < view.number);
     const holders: Holder[] = [];
     for (const id of membersOf(view, older)) {
-      // A member that acknowledges a view has used its old stripe until then, so only earlier windows count.
+      // A member may use its old stripe until it acknowledges, so only acknowledgements before `window` count.
       const acknowledged = id === this.#self ? view.number : this.#acks.of(id, window);
       if (acknowledged >= view.number) continue;
       const held = older.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);
@@ -82,7 +82,7 @@ export class HandoffBarrier {
     return this.#areRuledOut(id, held, from, window);
   }
 
-  /** Returns those of `views` that the member may still be following. */
+  /** Returns the views among `views` under which the member may still be sending load. */
   #held(id: MemberId, views: readonly AgreedView[]): AgreedView[] {
     const acknowledged = this.#acks.of(id);
     return views.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);

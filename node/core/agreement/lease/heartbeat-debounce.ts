@@ -7,7 +7,7 @@
 import { STABLE_MS, startOf, UNSTABLE_MS } from "../../limits.ts";
 
 export class HeartbeatDebounce {
-  /** This is the window whose heartbeat has yet to be sent, or null if none is pending. */
+  /** The window whose heartbeat has yet to be sent, or null if none is pending. */
   #window: number | null = null;
   #changedMs = Number.NEGATIVE_INFINITY;
 

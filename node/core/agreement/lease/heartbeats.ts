@@ -30,9 +30,9 @@ export interface HeartbeatGroup {
   readonly excluded: Bitset;
   readonly terms: HeartbeatTerms;
   present: Uint32Array;
-  /** This is the number of members in `present`. */
+  /** The number of members in `present`. */
   count: number;
-  /** This is the window's total heartbeat count at the time of this group's last change. */
+  /** The window's total heartbeat count at the time when this group last changed. */
   countedIn: number;
   /**
    * Caches the message last sent or received while it still matches the group. `present` is shared with that message
@@ -48,7 +48,7 @@ interface Window {
   readonly groups: HeartbeatGroup[];
   /** Indexes the window's groups by the hash of their excluded set. */
   readonly byExcludedHash: Map<number, HeartbeatGroup[]>;
-  /** This is the sum of the counts of the window's groups. */
+  /** The sum of the counts of the window's groups. */
   count: number;
 }
 

@@ -20,7 +20,7 @@ export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;
   #longLeaseWindow = Number.NEGATIVE_INFINITY;
   #shortUntilWindow = Number.NEGATIVE_INFINITY;
-  /** This was the newest majority window when the lease last expired. Only a newer majority can renew the lease. */
+  /** The value of `#majorityWindow` when the lease last expired. Only a newer majority can renew the lease. */
   #expiredMajorityWindow = Number.NEGATIVE_INFINITY;
 
   /** Returns the newest window with heartbeats from a majority that does not exclude this agent. */
@@ -43,9 +43,9 @@ export class Lease {
   }
 
   /**
-   * Returns the deadline for the load threads that the long lease allows. It holds whatever happens to the links, and it
-   * waits longer for a main thread that is known to be late. It does so after the slowdown has ended too,
-   * because only then does it show whether the CPU is back.
+   * Returns the load threads' deadline under a long lease, which link failures do not shorten. The deadline may lie
+   * further ahead than usual, because the main thread is known to be late in renewing it. That also applies after the
+   * slowdown has ended, because only then does it become clear whether the CPU shortage is over.
    */
   longUntilMs(nowMs: number, slowdown: TimeoutScale): number {
     const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);

@@ -97,7 +97,7 @@ export class Liveness {
 
   /**
    * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. The set is empty if this agent sees no
-   * majority, because it may then be the isolated one, and while the slowdown allows for a silence that is nearly as long.
+   * majority, since it may be isolated itself, or if a slowdown has stretched the normal timeout to nearly that length.
    */
   mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
@@ -113,7 +113,7 @@ export class Liveness {
     return window > Math.max(this.#lease.majorityWindow, sinceWindow) + this.#overdueWindows();
   }
 
-  /** Returns the members whose heartbeats are overdue. Unlike `mute`, it also names them when there is no quorum. */
+  /** Returns the members whose heartbeats are overdue. Unlike `mute`, this also works without a quorum. */
   overdue(window: number, sinceWindow: number): Bitset {
     const windows = this.#overdueWindows();
     if (window <= sinceWindow + windows) return EMPTY_BITSET;
@@ -153,8 +153,8 @@ export class Liveness {
   }
 
   /**
-   * Returns true if the group could extend this agent's lease. That includes a leaver (position -1), which renews its
-   * lease under the view that removes it until that view takes effect.
+   * Returns true if these heartbeats could extend this agent's lease. That also applies to a leaving agent (position
+   * -1), which renews its lease under the view that removes it until that view takes effect.
    */
   #matters({ view, window, excluded, terms }: HeartbeatGroup, position: number): boolean {
     const knownWindow = terms.grantsLongLease ? this.#lease.longLeaseWindow : this.#lease.majorityWindow;

@@ -8,8 +8,8 @@ import type { Acks } from "./acks.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 /**
- * Caches results for one member under one view. They stay valid, because the known sets of members that moved on or
- * excluded the member can only grow.
+ * Cached results for one member under one view. They stay valid, because the set of members known to have left the view
+ * or excluded this member can only grow.
  */
 interface MemberCache {
   /** The member's lease cannot have been renewed in the windows [fromWindow, beforeWindow). */
@@ -69,8 +69,8 @@ export class Renewals {
   }
 
   /**
-   * Returns false if no member's renewal can be ruled out in `window`, because a quorum of `view` has neither moved on
-   * nor excluded any member.
+   * Returns false if every member's lease may have been renewed in `window`, because a quorum of `view` has neither
+   * left the view nor excluded anyone.
    */
   mayRuleOut(view: AgreedView, window: number): boolean {
     const count = this.#heartbeats.countIn(window);
@@ -82,9 +82,7 @@ export class Renewals {
     return mayRuleOut;
   }
 
-  /**
-   * Returns true if the members that have neither moved on nor excluded the member at `position` could form a quorum.
-   */
+  /** Returns true if the members that are still in the view and have not excluded `position` could form a quorum. */
   #isPossible(view: AgreedView, position: number, window: number, cache: MemberCache): boolean {
     const known = cache.window === window ? cache.excluders : null;
     const stayed = this.#stayed(view, window, known);

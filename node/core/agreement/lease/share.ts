@@ -9,24 +9,24 @@ import type { MemberId } from "../../records.ts";
 import type { AgreedView } from "../../view/view.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
-/** Equal shares can differ by one unit of the circle because of rounding. Such a gain does not count as growth. */
+/** Rounding can make equal stripes differ in width by 1. Such a difference does not count as growth. */
 const ROUNDING = 1;
 
-/** This member may still use its stripe of this view. */
+/** A member that may still be sending the load that an older view gave it. */
 export interface Holder {
   readonly id: MemberId;
   readonly view: AgreedView;
 }
 
 export interface Share {
-  /** This is the newest view in effect, or null if this agent knows none. */
+  /** The newest view in effect, or null if this agent knows none. */
   readonly view: AgreedView | null;
-  /** This is the same view, unless it makes this agent's share grow and there still are holders. */
+  /** Equals `view`, except that it stays at the previous view while this agent waits for `holders` to release load. */
   readonly followed: AgreedView | null;
   readonly holders: readonly Holder[];
 }
 
-/** Returns a member's stripe in a view. A run from which members are absent has its own. */
+/** Returns a member's stripe in a view. A run that some members do not take part in divides the load differently. */
 export type StripeIn = (view: AgreedView, id: MemberId) => Stripe;
 
 const plainStripe: StripeIn = (view, id) => view.stripeOf(id);

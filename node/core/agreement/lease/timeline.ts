@@ -25,8 +25,8 @@ export class Timeline {
   }
 
   /**
-   * The steps are right from this time on. Earlier ones may not be, because this agent learnt of a view only after it had
-   * taken effect, and others may have taken over its share without its acknowledgement.
+   * The steps are reliable from this time on. Earlier steps may be wrong, because this agent learnt of a view only
+   * after it had taken effect, and other members may have taken over its load in the meantime.
    */
   get keptSinceMs(): number {
     return this.#keptSinceMs;
@@ -85,7 +85,7 @@ function instantsOf(views: readonly AgreedView[], nowMs: number): number[] {
   return [...new Set([nowMs, startOf(windowOf(nowMs) + 1), ...starts])].sort((a, b) => a - b);
 }
 
-/** Returns true if the share is all that `view` gives this agent. What has been released stays released. */
+/** Returns true if the share is this agent's full stripe in `view`. That is final, since holders never come back. */
 function isWhole(share: Share, view: AgreedView): boolean {
   return share.view === view && share.holders.length === 0;
 }
