@@ -99,3 +99,21 @@ it("the README has at most 1,000 words", () => {
   const words = read("README.md").match(/\S*[\p{L}\d]\S*/gu)!.length;
   assert.ok(words <= 1000, `it has ${words}`);
 });
+
+it("a test or CI runs every command of the README", () => {
+  const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
+    block.replace(/ +#.*/g, "").trim().split("\n"),
+  );
+  // A new block needs a test. examples.system.test.ts runs the second, and test/kubernetes/cluster/up-steps.ts the third.
+  const [[install, ...ofClone], , ofCluster, ...others] = blocks;
+  assert.deepEqual([ofCluster.length, others], [5, []]);
+  // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
+  assert.equal(install, 'npm install -g "./$(npm pack --silent)"');
+  const ofCi = read(".ci/run")
+    .replace(/ \|\| status=\$\?$/gm, "")
+    .split("\n");
+  assert.deepEqual(
+    ofClone.filter((command) => !ofCi.includes(command)),
+    [],
+  );
+});

@@ -1,13 +1,16 @@
-// Runs the plan that opens each page of docs/plans, and the examples for k6 and Artillery, against the demo target.
+// Runs the plan that opens each page of docs/plans, the shop's examples and the README's commands for other tools against
+// the demo target.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import { DEFAULT_OPTIONS } from "../../examples/target/options.ts";
 import { startTarget } from "../../examples/target/target.ts";
 import { FILES, read } from "../conventions/repository.ts";
-import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
+import { installedPackage } from "../support/installed-package.ts";
+import { LOCUST_2 } from "../support/python.ts";
 
 const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0 });
 after(() => target.close());
@@ -40,4 +43,34 @@ it("a user of examples/shop/artillery.yml logs in, searches and opens a product"
   assert.equal(code, 0, stdout + stderr);
   const { logins, searches, views } = (await (await fetch(`${target.url}/stats`)).json()).shop;
   assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 1, views: 1 });
+});
+
+it("the README's commands for k6, Locust and Artillery each reach the target", LOCUST_2, async () => {
+  const folder = temporaryFolder();
+  const url = `${target.url}/hit`;
+  const files = {
+    "script.js": `import http from "k6/http";\nexport default () => void http.post("${url}");`,
+    "locustfile.py": `from locust import HttpUser, constant, task
+class User(HttpUser):
+    host = "${target.url}"
+    wait_time = constant(60)
+    @task
+    def hit(self):
+        self.client.post("/hit")
+`,
+    "test.yml": `config: { target: "${target.url}" }\nscenarios: [{ flow: [{ post: { url: /hit } }] }]`,
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const { launcher, env } = await installedPackage();
+  symlinkSync(launcher, join(folder, "loadswarm"));
+  const setUp = `cd ${folder}; export PATH=${folder}:${dirname(LOCUST_2.python)}:$PATH XDG_CACHE_HOME=${env.XDG_CACHE_HOME}`;
+  const [, [, block]] = read("README.md").matchAll(/^```sh\n(.*?)^```/gms);
+  // A minute of Locust would show no more than two seconds do.
+  for (const command of block.replace("-t 1m", "-t 2s").trim().split("\n")) {
+    await fetch(`${target.url}/reset`, { method: "POST" });
+    const { code, stdout, stderr } = await shell(`${setUp}; ${command}`);
+    assert.equal(code, 0, stdout + stderr);
+    const stats = await (await fetch(`${target.url}/stats`)).json();
+    assert.ok(stats.total_hits > 0, `${command} sent nothing`);
+  }
 });
