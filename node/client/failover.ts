@@ -158,7 +158,7 @@ export class FailoverClient {
       yield* await this.#list();
     } catch (error) {
       if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
-      // This says more than the silence of a pod that is gone.
+      // The failure to list the pods is reported first, because it explains more than one pod's timeout.
       errors.unshift(error);
       this.isOutOfReach = true;
     }
@@ -213,7 +213,7 @@ function isWorthAnotherAgent(error: LoadswarmError, isFirstContact: boolean): bo
   return error instanceof RefusedError ? error.status === 404 && !isFirstContact : error.code === "UNREACHABLE";
 }
 
-/** Returns true if an agent gave this error as its reason, which says more than the silence of another. */
+/** Returns true if an agent sent this error. Such an error is reported in preference to another agent's timeout. */
 function isResponse(error: LoadswarmError): boolean {
   return error instanceof RefusedError || error instanceof UnavailableError;
 }

@@ -1,8 +1,8 @@
 // Says what to do when a run is stuck. The command line, the console and an agent's page all use these sentences.
 
 export const NO_QUORUM_ADVICE =
-  "Killed agents count again when they restart at their address with their state directory. New agents or pods do not. " +
-  "If too few will be back, stop the run and start it again.";
+  "Killed agents count for the quorum again when they restart with the same address and state directory. " +
+  "New agents or pods do not. If too few will be back, stop the run and start it again.";
 
 export const TWO_SWARMS =
   "the agents form two swarms, and this agent has no part in a run of the other one. " +

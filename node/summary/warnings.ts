@@ -160,7 +160,7 @@ function unreportedResults({ unreported = [] }: Summary): string[] {
         `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)}`,
     );
   const more = unreported.length > MAX_NAMED ? `, and those of ${unreported.length - MAX_NAMED} more` : "";
-  return [`no figure has the requests that lost agents sent after their last report: ${periods.join(", ")}${more}`];
+  return [`requests that lost agents sent after their last report are not counted: ${periods.join(", ")}${more}`];
 }
 
 /** A table that ran out is missing load, and is explained there. */

@@ -199,7 +199,7 @@ function checkOwnScript(config: AgentConfig): void {
     throw invalidConfig(message, `add --allow-scripts and --${needed.name} ${needed.value}`);
   }
   if (allowScripts === true || !traits.hasCode) return;
-  throw invalidConfig("--publish names a script, and this agent runs none", "add --allow-scripts");
+  throw invalidConfig("--publish names a script, but this agent may not run scripts", "add --allow-scripts");
 }
 
 function ownKeyFilesOf({ swarmKeyFile, apiTokenFile, apiKey, remoteWrite: push }: AgentConfig): string[] {

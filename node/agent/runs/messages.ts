@@ -73,7 +73,7 @@ export class AgentMessages {
   async #reach<T>(member: string, send: (to: Reachable) => Promise<T>): Promise<T> {
     try {
       const to = this.#swarm.members.get(member);
-      if (to === undefined) throw new Error("it is no member of this swarm");
+      if (to === undefined) throw new Error("it is not a member of this swarm");
       return await send(to);
     } catch (cause) {
       const message = `no messages can be exchanged with that agent: ${(cause as Error).message}`;

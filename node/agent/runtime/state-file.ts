@@ -144,7 +144,7 @@ export class StateFile {
   }
 }
 
-const CANNOT_RESUME = "if most agents are killed, a run cannot go on with this one, so choose another --state-dir";
+const CANNOT_RESUME = "this agent cannot rejoin its run after a restart, so choose another --state-dir";
 
 function asNewMember(reason: string): string {
   return `this agent starts as a new member, because ${reason}`;

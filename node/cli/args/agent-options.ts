@@ -119,14 +119,14 @@ export const AGENT = [
     name: "allow-scripts",
     type: "boolean",
     default: false,
-    help: "run JavaScript in a sandbox, and the code of the programs below without one; beyond loopback, only signed code and that of --publish",
+    help: "run tests that contain code, with a sandbox only for JavaScript; beyond loopback, only signed tests and that of --publish",
   },
   ...PROGRAMS.map(({ option, agentHelp }) => ({ ...option, help: agentHelp })),
   {
     name: "local-python",
     type: "boolean",
     default: false,
-    help: "give those programs this agent's variables and working directory, as the agents of run do",
+    help: "let Python and Java use this agent's variables and working directory, as loadswarm run does",
   },
   {
     name: "share-env",
@@ -141,7 +141,7 @@ export const AGENT = [
     type: "string",
     default: null,
     value: "DIR",
-    help: "store finished runs here, and what lets a run go on after a restart (default: $XDG_STATE_HOME/loadswarm)",
+    help: "store finished runs here, and the state for rejoining a run after a restart (default: $XDG_STATE_HOME/loadswarm)",
   },
   {
     name: "history-runs",

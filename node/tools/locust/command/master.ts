@@ -52,7 +52,7 @@ export async function followAsMaster<L extends LoadedLocustfile>(
   const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? { loaded: given, job: null };
   if (job !== null && job.kind !== "events")
     io.stderr.write(
-      `the locustfile runs with a master of the kind ${job.kind}, for ${given.master!.names.join(", ")}\n`,
+      `the locustfile runs with a master of the kind ${job.kind}, because of ${given.master!.names.join(", ")}\n`,
     );
   if (options.locustReporter !== undefined) options.locustReporter.master = job;
   if (options.locustReporter !== undefined || job === null) return { loaded, ...(await follower(options, io)) };
