@@ -20,7 +20,7 @@ export interface Warning {
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
 
-/** Each function explains one topic, or returns nothing if the topic does not apply. The gravest topics come last. */
+/** Maps each topic to a function that returns its warnings, if any. The most serious topics come last. */
 const EXPLAINERS = {
   baseline: baselineNotes,
   "load changed": loadChanges,
@@ -60,7 +60,7 @@ export function warningText({ topic, text }: Warning): string {
   return `${topic}: ${text}`;
 }
 
-/** Describes the load after a change. */
+/** Describes a scaling step, as in "set to 10 VUs" or "paused". */
 export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[number]): string {
   if (vus !== undefined) return `set to ${counted(vus, "VU")}`;
   return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
@@ -71,7 +71,7 @@ function loadChanges({ changes = [] }: Summary): string[] {
   return all.length === 0 ? [] : [all.join(", ")];
 }
 
-/** A figure that got worse is a reason of the verdict if it fails the run, and only otherwise a warning. */
+/** Worse figures are listed here only if they do not fail the run. Otherwise the verdict lists them as reasons. */
 function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
   return [
@@ -103,7 +103,7 @@ function warnThresholds(summary: Summary): string[] {
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
 }
 
-/** A script's selectors cannot be checked before it runs, and these metrics lack many of the tags of a request. */
+/** A script's selectors cannot be checked in advance, so warn of empty ones. Per-scenario metrics lack many tags. */
 function unmeasuredSelectors(summary: Summary): string[] {
   if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds
@@ -163,7 +163,7 @@ function unreportedResults({ unreported = [] }: Summary): string[] {
   return [`requests that lost agents sent after their last report are not counted: ${periods.join(", ")}${more}`];
 }
 
-/** A table that ran out is missing load, and is explained there. */
+/** Skips iterations that ended because a table ran out, which `missingLoad` reports. */
 function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
   const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
   return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
@@ -195,7 +195,7 @@ function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
 function unsentRequests({ errors, requests, steps }: Summary): string[] {
   const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
-  // Requests that met an idle close count as unanswered.
+  // Requests on a connection that the target closed as idle count as unanswered, so include those in the total.
   const total = requests.total + requests.unanswered;
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
   const kinds = unsent.map(({ kind }) => kind).join(" or ");
