@@ -31,7 +31,7 @@ export { isLoopback };
 export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
-  /** Agents of other networks reach this one at this `HOST:PORT`, or with "none" only through a relay. */
+  /** The `HOST:PORT` at which agents in other networks reach this agent. "none" means only through a relay. */
   readonly advertise?: string | null;
   /** The HTTP API listens on this `HOST:PORT`. Null disables the API. */
   readonly api: string | null;
@@ -42,15 +42,15 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** If the name is empty, the agent is named after its host and process id. */
   readonly name: string;
   readonly zone: string;
-  /** The name of the machine that the agent runs on is informational only. */
+  /** The name of the machine that the agent runs on. It is informational only. */
   readonly node: string;
-  /** This is the number of load threads. Null means one per usable core. */
+  /** The number of load threads. Null means one per usable core. */
   readonly workers: number | null;
   readonly swarmKeyFile: string | null;
   readonly allowTargets: readonly string[];
   /** The agent runs only plans signed with one of these public keys. If there are none, it runs any plan. */
   readonly operators?: readonly string[];
-  /** The agent publishes this canonical plan document itself at startup. The plan needs no operator's signature. */
+  /** A canonical plan document that the agent publishes at startup (`--publish`). It needs no operator's signature. */
   readonly planAtStart?: string | null;
   /** `POST /tests` sends load to this URL, including its path. Without a URL, that route returns an error. */
   readonly targetUrl?: string | null;
@@ -65,19 +65,19 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly planAtStartBlobs?: ReadonlyMap<string, Uint8Array>;
   /** The agent runs k6 scripts only if this is true. */
   readonly allowScripts?: boolean;
-  /** If true, a program such as Python gets this process's variables and working directory, as it does for `run`. */
+  /** If true, programs such as Python inherit this process's environment and working directory, as in `loadswarm run`. */
   readonly isPythonLocal?: boolean;
-  /** A locustfile gets these variables of this process, even if they hold secrets. */
+  /** The names of environment variables that are passed on to a locustfile, even if they hold secrets. */
   readonly sharedVariables?: readonly string[];
   /** The process that runs one script may use this much memory. Null means a share of the container's memory. */
   readonly scriptMemoryBytes?: number | null;
   /** Each file in this directory is one secret, which is named after the file. */
   readonly secretsDir?: string | null;
-  /** The files of one run may have this size together. */
+  /** The maximum total size of one run's files. */
   readonly maxFilesBytes?: number;
-  /** The agent stores no runs without this, but it still lists and reads those that other agents store. */
+  /** Where to store ended runs. If unset, the agent stores none, but still lists and reads runs stored by other agents. */
   readonly history?: HistoryConfig | null;
-  /** The agent keeps its votes here during a run. Without it, the agent does not count for the quorum after a restart. */
+  /** Where the agent saves its membership votes during a run. If unset, a restarted agent does not count for the quorum. */
   readonly stateDir?: string | null;
 }
 
@@ -88,10 +88,10 @@ export interface HistoryConfig {
   readonly maxBytes: number;
 }
 
-/** Agents tell each other of all their stored runs in one message, which a higher limit would enlarge. */
+/** The highest `maxRuns`. An agent lists all its stored runs in one message, so this limit bounds the message size. */
 export const MAX_HISTORY_RUNS = 5000;
 
-/** This is an `AgentConfig` after validation, with its addresses parsed and its files read. */
+/** An `AgentConfig` after validation, with its addresses parsed and its files read. */
 export interface CheckedConfig {
   readonly listen: HostPort | null;
   readonly advertise: Advertise | null;
@@ -125,7 +125,7 @@ export interface CheckedConfig {
   readonly apiAccess: ApiAccess;
 }
 
-/** Every agent holds the files of a run in memory, so a higher default would need larger pods. */
+/** The default of `--max-files-size`. Every agent holds a run's files in memory, so more would need larger pods. */
 export const DEFAULT_MAX_FILES_BYTES = 256 * 1024 * 1024;
 /** Offsets into a file must fit into 31 bits. */
 const MAX_FILES_BYTES = 2 ** 31 - 1;
@@ -189,7 +189,7 @@ function checkPrograms(config: AgentConfig): Programs {
   return Object.fromEntries(entries);
 }
 
-/** Without this check the mistake would show only in the log, once enough agents have joined. */
+/** Rejects a `--publish` script that this agent may not run. Otherwise the error would be logged only at publication. */
 function checkOwnScript(config: AgentConfig): void {
   const { planAtStart, allowScripts } = config;
   const { noun, traits } = toolOfDocument(planAtStart?.startsWith("{") ? JSON.parse(planAtStart) : {});
@@ -236,7 +236,7 @@ function checkLength(text: string, flag: string): void {
   throw invalidConfig(`${flag} has ${text.length} characters`, `shorten it to ${MAX_NAME_LENGTH} characters or fewer`);
 }
 
-/** A tunnel or a proxy exposes an agent even if it listens on loopback. */
+/** Parses `--advertise`, and checks it like `--listen`: a tunnel or proxy exposes even an agent on loopback. */
 function advertiseOf(config: AgentConfig, swarmKey: Uint8Array | null): Advertise | null {
   const advertise = config.advertise ? parseAdvertise(config.advertise) : null;
   if (advertise !== null && advertise !== "none") checkListen(advertise, swarmKey);

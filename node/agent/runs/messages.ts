@@ -1,5 +1,5 @@
-// Keeps a mailbox for each run whose processes exchange messages with a command, and reaches the mailboxes of other
-// agents on that command's behalf. The core knows nothing of them, so no load depends on a message.
+// Keeps a mailbox for each run whose child processes exchange messages with a CLI command, and forwards the command's
+// requests to the mailboxes of other agents. Messages bypass the core, so the load never depends on them.
 
 import { type Duplex, duplexPair } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,9 +9,9 @@ import { Mailbox } from "../../engine/base/mailbox.ts";
 import type { Reachable, StreamNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
-/** The letters that no command has come for are freed at this interval. */
+/** At this interval, messages are discarded from mailboxes that no CLI command is reading. */
 const SWEEP_MS = 300_000;
-/** An agent that leaves waits this long for the command to read its last letters. */
+/** A leaving agent waits this long for the CLI command to read the last messages. */
 const DRAIN_MS = 3000;
 
 export class AgentMessages {
@@ -25,7 +25,7 @@ export class AgentMessages {
     this.#swarm = swarm;
   }
 
-  /** Begins to respond to other agents. */
+  /** Starts serving the mailbox requests of other agents. */
   async serve(): Promise<void> {
     await this.#network.serve(async (bytes) => {
       const { run, request } = JSON.parse(bytes.toString());
@@ -37,7 +37,7 @@ export class AgentMessages {
     });
   }
 
-  /** Returns null if the run is unknown or has no messages. */
+  /** Returns the run's mailbox, or null if the run is unknown or its plan does not use messages. */
   mailboxOf(run: string): Mailbox | null {
     const plan = this.#swarm.runs.get(run)?.spec.plan;
     if (!plan?.hasMessages) return null;
@@ -54,7 +54,7 @@ export class AgentMessages {
     });
   }
 
-  /** Opens a stream of pushes to the mailbox of one member. Throws as `exchange` does. */
+  /** Opens a stream to the mailbox of one member, for pushed messages. Throws the same errors as `exchange`. */
   async open(run: string, member: string, follower: string): Promise<Duplex> {
     if (member !== this.#swarm.self)
       return this.#reach(member, (to) => this.#network.open(to, Buffer.from(JSON.stringify({ run, follower }))));
@@ -63,7 +63,7 @@ export class AgentMessages {
     return near;
   }
 
-  /** Waits until the commands have the last letters. Call it when the processes have ended. */
+  /** Waits until the CLI commands have read the last messages. Call this after the child processes have ended. */
   async drain(): Promise<void> {
     clearInterval(this.#sweeper);
     const untilMs = performance.now() + DRAIN_MS;

@@ -1,9 +1,9 @@
-// Keeps the core's stable state in the state directory, and finds the state that a killed process has left there.
+// Saves the core's stable state in the state directory, and finds the state that a killed process left there.
 //
-// A file is named after the boot of the kernel, the network namespace and the address on which its agent listens. Only one
-// process at a time can listen there, so the port is the file's lock: an agent that has bound it knows that the file's
-// last writer is dead, even if the directory is shared or was copied. The same boot also means that the kernel still has
-// every write, so none needs to wait for the disk.
+// The file name is a hash of the kernel's boot id, the network namespace and the agent's listen address. Only one
+// process at a time can listen on that address, so the port acts as the file's lock: an agent that has bound the port
+// knows that the file's last writer is dead, even if the directory is shared or was copied. The same boot id also means
+// that the kernel still has every write, so no write needs an fsync.
 
 import { hash } from "node:crypto";
 import * as fs from "node:fs";
@@ -19,29 +19,29 @@ import type { StableState } from "../../core/stable-state.ts";
 import { signSuccessor } from "../../wire/signing.ts";
 import type { Logger } from "../log.ts";
 
-/** This rises when `Content` or `StableState` changes. A file of another format is not used. */
+/** Increase this when `Content` or `StableState` changes. A file in another format is ignored. */
 const FORMAT = 1;
-/** A file begins with the length and the SHA-256 of its content. What follows the content is left from earlier writes. */
+/** The header holds the length and the SHA-256 of the content. Bytes after the content are left from earlier writes. */
 const HEADER_BYTES = 4 + 32;
 /** The state of 10,000 members takes a few megabytes, so a larger file is damaged. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
-/** Other agents' files are removed at this age. An agent that is still alive then writes a new one with its next run. */
+/** Other agents' state files are removed at this age. An agent that is still alive recreates its file in its next run. */
 const ABANDONED_MS = 30 * 86_400_000;
 const FILE_NAME = /^[0-9a-f]{32}\.state$/;
 
 interface Content {
   readonly format: number;
-  /** This identifies the file itself. A copy may lack later votes, and must not be taken for the original. */
+  /** Identifies the file on disk, to detect copies. A copy may lack later votes, so it must not be used. */
   readonly inode: string;
   readonly state: StableState | null;
-  /** These are the private keys of the state's agents. */
+  /** The private keys of the agents in `state.agents`. */
   readonly keys: ReadonlyMap<MemberId, Uint8Array>;
 }
 
 export interface Owner {
   readonly id: MemberId;
   readonly key: Ed25519PrivateKey;
-  /** The owner has bound this address. It is null if the system chose the port, which the next process will not get. */
+  /** The agent's listen address. Null if the system chose the port, because the next process will get another port. */
   readonly boundTo: string | null;
 }
 
@@ -62,7 +62,7 @@ export class StateFile {
     this.#keys = new Map([[owner.id, owner.key.raw]]);
   }
 
-  /** Logs whether the agent takes a killed one's place. Returns null if no later process could use the file. Never throws. */
+  /** Opens the file and logs whether this agent replaces a killed one. Null if no restart could use it. Never throws. */
   static open(directory: string, owner: Owner, log: Log): StateFile | null {
     const host = hostIdentity();
     if (owner.boundTo === null || host === null) {
@@ -82,7 +82,7 @@ export class StateFile {
     const found = read(this.#path);
     const state = typeof found === "string" ? null : (found?.state ?? null);
     if (typeof found === "object") for (const [id, key] of found?.keys ?? []) this.#keys.set(id, key);
-    // An agent that cannot write would leave its own votes out of the state.
+    // Take over the state only if the file is writable. Otherwise this agent's later votes would not be saved.
     const failure = this.#tryWrite(state);
     this.#hasFailed = failure !== null;
     if (failure !== null) return this.#log.warn(`${asNewMember(failure)}; ${CANNOT_RESUME}`);
@@ -96,14 +96,14 @@ export class StateFile {
     this.#log.info(facts, "this agent takes the place of one that ended during a run");
   }
 
-  /** Replaces the state, and returns only when the kernel has it. If that fails, the file is emptied. */
+  /** Writes the state synchronously, without fsync. If the write fails, the file is emptied. */
   write(state: StableState | null): void {
     const failure = this.#tryWrite(state);
     if (failure !== null && !this.#hasFailed) this.#log.warn(`${failure}; ${CANNOT_RESUME}`);
     this.#hasFailed = failure !== null;
   }
 
-  /** The file stays if the agent still has a vote in a run. */
+  /** Closes the file, and deletes it unless it still holds this agent's votes for a run. */
   close(): void {
     if (this.#state === null) attempt(() => fs.rmSync(this.#path));
     this.#closeDescriptor();
@@ -116,7 +116,7 @@ export class StateFile {
       const content = serialize({ format: FORMAT, inode: inodeOf(descriptor), state, keys } satisfies Content);
       const bytes = Buffer.concat([Buffer.alloc(4), hash("sha256", content, "buffer"), content]);
       bytes.writeUInt32BE(content.length);
-      // Overwriting needs no new space and no change of the directory, and a write that is cut short fails the checksum.
+      // Overwrite in place, which needs no new space or directory entry. The checksum detects a partial write.
       for (let at = 0; at < bytes.length;) at += fs.writeSync(descriptor, bytes, at, bytes.length - at, at);
       this.#state = state;
       return null;
@@ -173,7 +173,7 @@ function inodeOf(file: string | number): string {
   return `${ino} ${birthtimeNs}`;
 }
 
-/** The containers of a pod share its network namespace, which outlives them. */
+/** Returns the boot id and the network namespace, which stay the same when a container restarts within its pod. */
 function hostIdentity(): string | null {
   try {
     return `${fs.readFileSync("/proc/sys/kernel/random/boot_id", "latin1")} ${fs.readlinkSync("/proc/self/ns/net")}`;
@@ -182,7 +182,7 @@ function hostIdentity(): string | null {
   }
 }
 
-/** Each killed pod leaves a file on a shared volume. A failure here costs only space. */
+/** Removes old state files, which killed pods leave on a shared volume. Errors are ignored: they only waste space. */
 async function removeAbandoned(folder: string): Promise<void> {
   for (const name of await readdir(folder).catch(() => [])) {
     const status = FILE_NAME.test(name) ? await stat(join(folder, name)).catch(() => null) : null;
@@ -194,6 +194,6 @@ function attempt(work: () => void): void {
   try {
     work();
   } catch {
-    // The file is already gone, or the disk takes no change at all. In that case the next process cannot write either.
+    // Ignore it: the file is already gone, or the disk is read-only and the next process cannot write either.
   }
 }

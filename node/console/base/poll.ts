@@ -17,7 +17,7 @@ export interface Polled<T> {
 }
 
 /**
- * Polls `path` unless it is null or the tab is hidden. `isAtRest` tells a value that is not expected to change, and
+ * Polls `path` unless it is null or the tab is hidden. `isAtRest` returns true if a value is not expected to change.
  * `queryAfter` returns the query of the request that follows a value.
  */
 export function usePoll<T>(

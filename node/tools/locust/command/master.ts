@@ -1,4 +1,4 @@
-// Makes the command that follows a run Locust's master (runtime/python/loadswarm_locust/master.py).
+// Lets the CLI command that follows a run act as Locust's master (runtime/python/loadswarm_locust/master.py).
 
 import { type Follower, follower, type FollowOptions } from "../../../cli/follow/follow.ts";
 import type { OutChoice } from "../../../cli/hooks.ts";
@@ -12,11 +12,11 @@ import { LocustMain, type MasterJob } from "./locust-main.ts";
 import { Reporter } from "./reporter.ts";
 
 export interface LocustFollowOptions extends FollowOptions {
-  /** `loadswarm locust` sets this, because the Python that writes its reports is also its master. */
+  /** Set by `loadswarm locust`, where the Python process that writes the reports also acts as the master. */
   readonly locustReporter?: Reporter;
 }
 
-/** Returns the plan whose processes are workers, or null if the run gets no master. */
+/** Returns the plan changed so that its processes act as Locust workers, or null if the run needs no master. */
 export async function withMaster<L extends LoadedLocustfile>(
   loaded: L,
   swarm: OutChoice["swarm"],
@@ -40,14 +40,14 @@ export async function withMaster<L extends LoadedLocustfile>(
   return { loaded: { ...loaded, plan: parsed.plan, document: parsed.document }, job: { kind: master.kind, workers } };
 }
 
-/** Follows a run, as its master if it has more than one process and the file would notice. */
+/** Follows a run. Acts as Locust's master if the run has several processes and the locustfile uses a master. */
 export async function followAsMaster<L extends LoadedLocustfile>(
   given: L,
   { swarm, python }: OutChoice,
   options: LocustFollowOptions,
   io: Io,
 ): Promise<Follower & { loaded: L }> {
-  // `run` and `publish` have their own reports and exit codes, so there only a file that needs a master gets one.
+  // `run` and `publish` write their own reports, so they start no master for a file that only listens to test events.
   const isWanted = options.locustReporter !== undefined || given.master?.kind !== "events";
   const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? { loaded: given, job: null };
   if (job !== null && job.kind !== "events")
