@@ -118,8 +118,10 @@ function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }:
 }
 
 const AS_CHECK = "As in [`expect`](reference-steps.md#checks).";
-/** The schema repeats the description of another key for these. */
+/** The schema's descriptions of these keys repeat that of another key, or a page of the manual. */
 const REFERRALS: Record<string, string> = {
+  order: "[Which row](data.md#which-row-an-iteration-gets) an iteration gets. Default: `sequence`.",
+  lateLimit: "How [late](load.md#late-arrivals) an arrival may be and still start at once. Default: `50ms`.",
   "wait.json": AS_CHECK,
   "wait.body": AS_CHECK,
   "until.json": AS_CHECK,
