@@ -29,7 +29,7 @@ export const UP = {
       "cpu",
       "string",
       "CORES",
-      "cores of each agent; of a fraction such as 0.25 or 250m only that is reserved (default: 2, or 250m on a laptop)",
+      "cores of each agent; a fraction such as 0.25 or 250m is reserved, and rounded up for the CPU limit (default: 2, or 250m on a laptop)",
     ),
     flag("memory", "size", "SIZE", "memory of each agent (default: 1GiB, or 768MiB on a laptop)"),
     flag("allow-target", "list", "HOST,…", "hosts, addresses and CIDR blocks that may receive load (default: none)"),
@@ -115,7 +115,7 @@ export const JOB = {
 export const FOR_JOBS = [
   toggle(
     "own-run",
-    "for Jobs: wait 15 s for an agent, and let a signal also stop a run that an earlier command with this --key started",
+    "for Jobs: wait 15 s for an agent, and stop the run on a signal, even if an earlier command with this --key started it",
   ),
   flag(
     "env-prefix",

@@ -20,8 +20,8 @@ export async function activeRuns(client: FailoverClient, own: readonly KubeObjec
   if (!pods.some(({ whyNotReady }) => whyNotReady === null)) return [];
   const runs = await fetchRuns((request) => client.call(request)).catch((error: unknown) => {
     if (!(error instanceof LoadswarmError)) throw error;
-    const hint = "Nothing was changed. Give --force to go on all the same.";
-    throw new LoadswarmError(error.code, `no agent says whether a run is active: ${error.message}`, hint, error);
+    const hint = "Nothing was changed. Give --force to go on anyway.";
+    throw new LoadswarmError(error.code, `cannot find out whether a run is active: ${error.message}`, hint, error);
   });
   return runs.filter(({ state }) => state === "scheduled" || state === "running");
 }

@@ -74,7 +74,7 @@ export async function send(kubectl: Kubectl, args: readonly string[], items: rea
     return await kubectl.run(args, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   } catch (error) {
     if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
-    const hint = `Mend that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`;
+    const hint = `Fix that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`;
     throw invalidConfig(`the cluster refuses an object: ${error.reason}`, hint, error);
   }
 }

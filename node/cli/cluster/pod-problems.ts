@@ -145,7 +145,7 @@ function ofContainer(pod: KubeObject, observed: Observed): Problem | null {
     return { text: "the agents run out of memory", hint: "Give them more with --memory.", limitMs: LASTING_MS };
   if (ended) {
     const hint =
-      "Check that --image is loadswarm's, for the nodes' architecture, and with a flag such as --locust the one that has that tool.";
+      "Check that --image is loadswarm's and fits the nodes' architecture. With a flag such as --locust, it must contain that tool.";
     const text = `the agents exit with code ${ended.exitCode}${ended.message ? `: ${ended.message}` : ""}`;
     return { text, hint, limitMs: LASTING_MS, crashedPod: pod.metadata.name };
   }

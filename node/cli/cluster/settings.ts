@@ -173,7 +173,7 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
     const hint = `See which limit it reaches: ${estimate}`;
-    throw usageError(`${file} fits no swarm of agents with --cpu ${cores}`, hint);
+    throw usageError(`no number of agents with --cpu ${cores} can run ${file}`, hint);
   }
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
   const remedy = `up does not take these flags; add them to "${estimate}", and give its result with --agents and --memory`;

@@ -60,7 +60,7 @@ function checkBlock(block: string): void {
 /** Checks that the new settings fit those that the cluster has kept. @throws LoadswarmError USAGE */
 export function checkSite(site: Site): void {
   if (site.mesh === "closed" && site.join.length > 0)
-    throw usageError("--join needs a mesh that is not closed", `${MODES_HINT} --join '' joins no site.`);
+    throw usageError("--join needs --mesh pod, node or outbound", `${MODES_HINT} --join '' joins no site.`);
   if (site.mesh === "outbound" && site.join.length === 0)
     throw usageError("--mesh outbound needs --join", "Give the addresses of agents at another site.");
   if (!isExposed(site) && site.meshFrom.length > 0)

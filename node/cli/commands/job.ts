@@ -83,7 +83,7 @@ function checkFlags(source: string, values: Values, io: Io): void {
   }
   if (values.name !== null) checkObjectName("--name", values.name, MAX_NAME_LENGTH);
   if (OF_THE_SWARM.test(values.name ?? ""))
-    throw usageError(`--name ${values.name} is that of the agents' ConfigMap`, "Choose another.");
+    throw usageError(`--name ${values.name} is taken by the agents' ConfigMap`, "Choose another.");
   if (values.image !== null) checkImage(values.image);
   for (const secret of values["env-from"]) checkObjectName("--env-from", secret);
   const outputs = (["json", "junit", "html", "csv", "markdown", "summary-export"] as const).filter(

@@ -11,7 +11,7 @@ import { warn } from "../warnings.ts";
 
 const NO_QUORUM =
   "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
-  "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n" +
+  "It recovers when enough members are back. Without an active run, it forms a new swarm about 10 s after losing them.\n" +
   asLines(NO_QUORUM_ADVICE);
 /** Stored runs are shown until the table has this many rows, so that the members stay on the screen. */
 const MAX_LISTED = 20;

@@ -17,7 +17,7 @@ export function matching(patterns: readonly string[], folder: string): string[] 
   return patterns.flatMap((pattern) => {
     const found = globSync(pattern, { cwd: folder }).flatMap((name) => filesIn(resolve(folder, name)));
     if (found.length > 0) return found;
-    const message = `no file matches ${pattern}, which is to be included`;
+    const message = `no file matches ${pattern}, so nothing can be included for it`;
     throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.");
   });
 }

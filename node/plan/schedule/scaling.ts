@@ -73,7 +73,7 @@ export function withRates(plan: Plan, factors: readonly Factor[] = []): Plan {
 
 /** Returns why the plan cannot be scaled by `factor` (0 to `MAX_FACTOR`), or null if it can. */
 export function whyNotScaled({ scenarios, hasFixedLoad }: Plan, factor: number): string | null {
-  if (hasFixedLoad) return "its own file decides the load of this kind of test";
+  if (hasFixedLoad) return "this kind of test takes its load only from its file";
   const demands = scenarios.flatMap(({ executor }) => demandOf(executor) ?? []);
   if (demands.length === 0) return "it runs a fixed number of iterations, so there is no rate to change";
   return factor * Math.max(...demands) > 1 ? "that is more than any plan may ask for" : null;

@@ -33,7 +33,7 @@ const REFUSALS = {
   "a long zone": [{}, [...UP, "--zone", "z".repeat(101)], /--zone has 101 characters/],
   "a site without a port": [{}, [...UP, "--join", "eu.test"], /not HOST:PORT/],
   "a bad block": [{}, [...UP, "--mesh-from", "10.0.0.0/33"], /not a CIDR block/],
-  "a join from a closed mesh": [{}, [...UP, "--dry-run", "--join", "eu.test:1"], /--join needs a mesh/],
+  "a join from a closed mesh": [{}, [...UP, "--dry-run", "--join", "eu.test:1"], /--join needs --mesh pod/],
   "nothing to dial": [{}, [...UP, "--dry-run", "--mesh", "outbound"], /needs --join/],
   "sources for a closed mesh": [{}, [...UP, "--dry-run", "--mesh-from", "::/0"], /needs --mesh pod or node/],
   "a join with new keys": [{}, [...UP, ...JOIN], /new swarm key.*--keys-from/s],

@@ -154,7 +154,7 @@ function bodyOf(params: Loose, headers: Loose, user: User, refuse: (reason: stri
   }
   if (body === undefined || typeof body === "string") return body ?? null;
   if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
-  return refuse("the body is no text, bytes, stream or form; use json for a map");
+  return refuse("the body must be text, bytes, a stream or a form; use json for a map");
 }
 
 /** Returns a stream's path if it reads a whole file. That file's shared bytes can then be sent without a copy. */
