@@ -54,7 +54,7 @@ While the identity is refused, samples wait in the queue as in an outage, and th
 
 - **\`sigv4\`** uses the first of these: \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, the web identity that the service
   account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
-  For that one, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`.
+  With Pod Identity, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`.
   \`--remote-write-role ARN\` assumes a second role, and so does a profile with \`role_arn\`, which may have an \`external_id\`.
   Profiles with SSO, MFA or \`credential_process\` are refused. The region comes from the URL, \`AWS_REGION\` or the profile,
   and \`AWS_ENDPOINT_URL_STS\` names another token service.
@@ -73,7 +73,7 @@ HTTP to loopback, never go through a proxy. The load has [its own rules](protoco
 ## OpenTelemetry
 
 \`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. \`/v1/metrics\` is appended unless the path ends so,
-and if the collector does not know that path, the one that you gave is used.
+and if the collector does not know that path, yours is used as it is.
 
 \`OTEL_EXPORTER_OTLP_ENDPOINT\` (without the flag), \`_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, \`_CERTIFICATE\`,
 \`_CLIENT_CERTIFICATE\` and \`_CLIENT_KEY\`, and their \`METRICS\` forms, work as in any exporter. So do \`OTEL_SERVICE_NAME\` and
@@ -98,8 +98,8 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
 - **Totals match the summary exactly**, without \`increase()\`, because \`run_id\` is a label and a run's counters start
   at 0. A killed agent's last seconds are missing, and so is the smaller count of one that restarts under the same name.
   \`loadswarm_swarm_final_requests\` has the summary's count even then.
-- **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. Each run's
-  reporter, which is one of its agents, gathers the swarm's results with each push, or every 15 s for the largest plans without
+- **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. One agent of each run, its
+  reporter, also gathers and pushes the whole swarm's results with each push, or every 15 s for the largest plans without
   thresholds. Agents of 0.4 push no totals.
 - **Histograms** come from the same sketches as the summary, and can be summed over agents.
 - **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
@@ -154,9 +154,9 @@ By default, Mimir accepts 600,000 samples a minute and Azure Monitor 1,000,000, 
 \`plan-capacity\` and \`up\` estimate what a swarm pushes. A longer \`--remote-write-interval\` lowers the samples, and
 \`--metrics-detail lean\` the series.
 
-If responses with 429 hold up four pushes, an agent warns, skips its backlog, and pushes half as often. Only every sixth push
+If the receiver responds with 429 until four pushes are waiting, an agent warns, skips its backlog, and pushes half as often. Only every sixth push
 then has the series by request, check, phase and thread, and the rates and start delays by scenario. Totals and final counts stay exact. After five
-minutes without a 429, it sends everything again. Pushes with k6's names are only queued.
+minutes without a 429, it sends everything again. Pushes with k6's names are never reduced.
 `;
 
 const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = [
@@ -168,10 +168,13 @@ const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = 
 
 export function render(): string {
   const tables = GROUPS.map(([title, meters]) => {
-    const rows = Object.values(meters).map(({ name, type, unit, labels, help }) => {
-      return `| \`${name}\` | ${type} | ${unit} | ${labels.map((label) => `\`${label}\``).join(" ")} | ${help} |`;
+    const isOfRun = Object.values(meters).every(({ labels }) => labels.includes("run_id"));
+    const note = isOfRun ? "All have the label `run_id`.\n\n" : "";
+    const rows = Object.values(meters).map(({ name, type, labels, help }) => {
+      const own = labels.filter((label) => label !== "run_id" || !isOfRun);
+      return `| \`${name}\` | ${type} | ${own.map((label) => `\`${label}\``).join(" ")} | ${help} |`;
     });
-    return `\n## ${title}\n\n| name | type | unit | labels | description |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
+    return `\n## ${title}\n\n${note}| name | type | labels | description |\n|---|---|---|---|\n${rows.join("\n")}\n`;
   });
   return INTRODUCTION + tables.join("");
 }
