@@ -446,7 +446,8 @@ export class Agent {
         log: this.log,
         members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
-        gather: (run) => this.#gather(run),
+        // The history polls until the run has ended, and needs no tables before that.
+        gather: (run) => this.#gather(run, Number.POSITIVE_INFINITY),
       });
       await this.#history.start();
       return this.#history;
