@@ -45,8 +45,8 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   const resultsFile = valueOf("logfile");
   const logFile = valueOf("jmeterlogfile");
   const usage = (message: string): LoadswarmError => new LoadswarmError("USAGE", message, `Usage: ${USAGE}`);
-  if (positionals.length > 0) throw usage(`${positionals[0]} belongs to no flag`);
-  if (!isOn("nongui")) throw usage("loadswarm has no window for JMeter, so it needs -n");
+  if (positionals.length > 0) throw usage(`unexpected argument ${positionals[0]}`);
+  if (!isOn("nongui")) throw usage("loadswarm cannot open the GUI of JMeter, so it needs -n");
   if (source === undefined) throw usage("-t must name the plan");
   const hasReport = isOn("reportatendofloadtests");
   if (hasReport && resultsFile === undefined) throw usage("-e needs -l FILE, from which the report is made");
