@@ -3,7 +3,7 @@
 
 import { encodeFrame } from "../node/wire/codec.ts";
 import { measureFirstRequest, measureIdle } from "./agent.ts";
-import { measureGather } from "./gather.ts";
+import { measureFollowing, measureGather } from "./gather.ts";
 import { measureRecording, measureSeriesMemory } from "./recording.ts";
 import { measurePush, measureReading } from "./remote-write.ts";
 import { measureReplication } from "./replication.ts";
@@ -34,6 +34,13 @@ export async function printFigures(): Promise<void> {
     console.log(
       `${name} ${simulatedMs} ms simulated, results of ${reported}, ${frames} frames, ${cpuMs.toFixed(0)} ms CPU of all`,
     );
+  }
+  for (const withTables of [false, true]) {
+    for (const held of [500, 5000]) {
+      const { cpuMs, sentBytes } = measureFollowing(held, withTables);
+      const name = `following ${held} series${withTables ? ", tables" : ""}`.padEnd(27);
+      console.log(`${name} ${cpuMs.toFixed(1)} ms CPU and ${(sentBytes / 1000).toFixed(1)} kB an agent and second`);
+    }
   }
   const { bytesPerSecond, newestBehindSeconds } = measureReplication(1000, encodeFrame);
   console.log(

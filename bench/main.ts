@@ -48,6 +48,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               namespace, so this needs root.
               --agents 6  --rate (60 for each agent)  --seconds 45  --idle 20 (seconds; 0 skips it)
               --kill N and --join N kill and add agents during the run, and --files gives the plan a table of 1 MB.
+              --script runs a k6 script with distinct URLs instead of the plan. The costs leave out its sandboxes.
               --delay SECONDS is the plan's start.delay.
               --first N starts only N agents at once, and then doubles the swarm until it is whole.
               --per-process N lets N agents share a process, if memory is short.

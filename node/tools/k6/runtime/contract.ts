@@ -37,7 +37,7 @@ export const DIRECT_EVAL_MARK = "/*direct*/";
 
 /** An object that builds its fields when they are read, so that they are not its own properties at first. */
 export abstract class LazyFields {
-  /** Turns it into a plain object that has them all, because the script is about to copy or list them. */
+  /** Computes all lazy fields, because the script is about to copy or list them. */
   abstract listFields(): void;
 }
 

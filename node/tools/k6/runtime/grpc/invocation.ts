@@ -79,7 +79,7 @@ export class Invocation extends ChannelCall implements Staged {
     return (this.#call = destination.http2.send(unaryOf(request, this.#bytes), this, nowMs));
   }
 
-  /** The script continues later, so that one which retries a call that fails at once cannot hold the thread. */
+  /** Resumes the script asynchronously, or a retry loop around a call that fails at once would block the thread. */
   protected override onEnd(exchange: Exchange): void {
     const { loop } = this.channel.vu;
     this.#exchange = exchange;
