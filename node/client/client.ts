@@ -13,7 +13,7 @@ import { type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
  * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
  */
 const TIMEOUT_MS = 3000;
-/** A probe may share a slow link with an upload. A shorter timeout would end such uploads, and a longer one would delay a failover. */
+/** A liveness probe may share a slow link with an upload. Less time would abort uploads; more would delay failover. */
 const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
 /**
  * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
@@ -69,7 +69,7 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 export class RefusedError extends LoadswarmError {
   readonly status: number;
   readonly faults: readonly PlanDiagnostic[];
-  /** This is true if the hint is the agent's own. */
+  /** True if the agent sent a hint, and false if the default hint is used. */
   readonly hasHint: boolean;
 
   constructor(base: string, status: number, message: string, hint: unknown, faults: readonly PlanDiagnostic[]) {
@@ -89,7 +89,7 @@ export class UnavailableError extends LoadswarmError {
   }
 }
 
-/** No HTTP response arrived, so the agent or the way to it may be gone. */
+/** No HTTP response arrived, so the agent or the network path to it may be down. */
 export class SilenceError extends LoadswarmError {
   constructor(endpoint: Pick<Endpoint, "name" | "hint">, reason: string, cause?: unknown) {
     const { message, hint } = unreachable(endpoint, reason);
@@ -105,9 +105,9 @@ export interface Call {
   readonly headers?: Readonly<Record<string, string>>;
   /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
   readonly isGathered?: true;
-  /** The client waits this long, and probes only over a second route, because an upload may crowd probes out. */
+  /** The total time to wait. Liveness probes then use only a second connection, because an upload could block them. */
   readonly timeoutMs?: number;
-  /** The agent has this long to respond to the request or to a probe, if that is more than usual. */
+  /** The time that the agent gets to respond to the request or to a liveness probe. At least `TIMEOUT_MS` is used. */
   readonly responseTimeoutMs?: number;
   readonly maxResponseBytes?: number;
 }
@@ -174,7 +174,7 @@ export async function call(agent: string | Endpoint, request: Call): Promise<Rec
   );
 }
 
-/** `fetch` refuses shared memory, in which large files are kept. */
+/** Copies the bytes if they are in shared memory, as large files are, because `fetch` rejects shared memory. */
 function unshared(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes.buffer instanceof ArrayBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
 }

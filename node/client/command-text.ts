@@ -1,9 +1,9 @@
-// Writes the commands that hints advise. Each names the swarm again, because without the address or the context it
-// would act on another swarm.
+// Formats the commands that error hints suggest. Each command repeats the swarm's address and Kubernetes context,
+// because it would otherwise act on a different swarm.
 
 import { PROGRAMS } from "../tools/flags.ts";
 
-/** This is how a command line names a swarm. */
+/** The command-line options that select a swarm. */
 export interface SwarmAddress {
   /** This is the value of --to. */
   readonly to: string;
@@ -11,19 +11,19 @@ export interface SwarmAddress {
   readonly context: string | null;
 }
 
-/** Quotes a word for a POSIX shell if it needs that, as the name of a context may. */
+/** Quotes a word for a POSIX shell if it contains special characters, as a Kubernetes context name may. */
 export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** `command` is what follows `loadswarm`, and `flags` follow the swarm's address. */
+/** Returns the command line `loadswarm <command> <swarm address> <flags>`. */
 export function commandText(command: string, { to, context }: SwarmAddress, flags = ""): string {
   const address = command === "up" || command === "down" ? shellWord(to) : `--to ${shellWord(to)}`;
   const words = ["loadswarm", command, address, context === null ? "" : `--kube-context ${shellWord(context)}`, flags];
   return words.filter((word) => word !== "").join(" ");
 }
 
-/** Says how the agents in Kubernetes get what a refused test needs. A command cannot give it to them with the test. */
+/** Explains how to give Kubernetes agents the target, script support or secret for which they refused a test. */
 export function remedyText(
   need: "target" | "script" | "secret",
   { to, context }: SwarmAddress,

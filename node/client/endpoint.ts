@@ -1,27 +1,27 @@
-// Describes how a client reaches one agent, and where it finds agents that have no address of their own.
+// Defines `Endpoint`, a connection to one agent, and `Directory`, which finds agents that have no direct address.
 
 import type { KeyObject } from "node:crypto";
 
 export interface Endpoint {
-  /** Messages call the agent by this name. */
+  /** The agent's name in messages to the user. */
   readonly name: string;
   readonly origin: string;
   readonly token: string | null;
-  /** This says what to do if the agent does not respond. */
+  /** The advice to show if the agent does not respond. */
   readonly hint?: string;
   /** This replaces the dispatcher of `fetch`. */
   readonly dispatcher?: unknown;
-  /** Returns a route to the same agent on which a probe does not wait behind a large body. */
+  /** Opens a second connection to the same agent, so that a liveness probe does not queue behind a large body. */
   readonly secondRoute?: () => Promise<Endpoint>;
-  /** Gives the route up, which also fails the requests that are still waiting on it. */
+  /** Closes the connection, which also fails its pending requests. */
   close?(): void;
 }
 
-/** A directory names the agents of a swarm and opens routes to them. Its methods throw `LoadswarmError`. */
+/** Lists the agents of a swarm and opens connections to them. Its methods throw `LoadswarmError`. */
 export interface Directory {
-  /** Returns at least one name, in the order in which to try them. */
+  /** Returns the names of one or more agents, in the order in which to try them. */
   list(): Promise<readonly string[]>;
-  /** Returns the same route until that is closed. */
+  /** Connects to an agent. Later calls return the same endpoint until it is closed. */
   open(name: string): Promise<Endpoint>;
   /** Returns the key that signs plans for this swarm, if the user may have it. */
   operatorKey?(): Promise<KeyObject | null>;

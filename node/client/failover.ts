@@ -15,13 +15,13 @@ const RETRY_MS = 500;
 /** The client remembers at most this many agents. More would only make each round of attempts longer. */
 const MAX_KNOWN = 64;
 /**
- * A round ends once this many agents have said that they cannot serve a request. Each takes seconds to find that it has
- * no quorum, so asking all of them would keep the user waiting for the same reason.
+ * A round of attempts ends once this many agents have replied that they are unavailable. Each agent takes seconds to
+ * find that it has no quorum, so asking all of them would only delay the same error.
  */
 const MAX_UNAVAILABLE = 3;
 
 export interface FailoverOptions {
-  /** Hints name the swarm as the user did. */
+  /** The swarm's address as the user gave it, for the commands that hints suggest. */
   readonly address?: SwarmAddress;
   /** The token goes only to the origins that the user named, because any member can advertise any address. */
   readonly token?: string | null;
@@ -34,23 +34,23 @@ export interface FailoverOptions {
 }
 
 export class FailoverClient {
-  /** This counts the attempts that an agent did not serve. Any of them may still have had its effect. */
+  /** The number of failed attempts. A failed request may still have taken effect on the agent. */
   failures = 0;
-  /** This is true from such an attempt until an agent serves a request. */
+  /** True from a failed attempt until an agent serves a request again. */
   isOutOfReach = false;
   readonly address: SwarmAddress;
   readonly #giveUpMs: number;
   readonly #options: FailoverOptions;
   readonly #openDirectory: (() => Promise<Directory>) | null;
   #directory: Promise<Directory> | undefined;
-  /** These origins, or names of the directory, are tried in this order. The first one is the current agent. */
+  /** The agents' origins (or names, with a `Directory`) in the order to try them. The first is the current agent. */
   #known: string[];
-  /** This is set while the current agent has not responded to its last request. */
+  /** The error of the current agent's last request, if that request got no response. */
   #silence: SilenceError | null = null;
   #hasResponded = false;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `agents` has the origins of agents, or opens a directory of them on the first request. */
+  /** `agents` is a list of origins, or a function that opens a `Directory` when the first request is sent. */
   constructor(agents: readonly string[] | (() => Promise<Directory>), options: FailoverOptions = {}) {
     if (typeof agents !== "function" && agents.length === 0) {
       throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
@@ -76,7 +76,7 @@ export class FailoverClient {
     const timeout = whileAwake(giveUpMs);
     using _ = { [Symbol.dispose]: timeout.end };
     for (let round = 0; ; round++) {
-      // Agents that are short of CPU may all be late, so those of a later round share the time that is left.
+      // Overloaded agents may all be slow, so retries divide the remaining time among the agents as their timeout.
       const leftMs = round === 0 ? 0 : timeout.leftMs();
       const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
       const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
@@ -104,8 +104,8 @@ export class FailoverClient {
   }
 
   /**
-   * Calls `send` with each known agent in turn until one responds at all. Unlike `call`, this makes one round, and takes
-   * any response as final. @throws what `send` throws; LoadswarmError UNREACHABLE
+   * Calls `send` with each known agent in turn until one responds. Unlike `call`, this tries each agent only once and
+   * treats an error response as final. @throws what `send` throws; LoadswarmError UNREACHABLE
    */
   async firstResponse<T>(send: (endpoint: Endpoint) => Promise<T>): Promise<T> {
     const outcome = await this.#round(send, (error) => error instanceof SilenceError);
@@ -119,7 +119,7 @@ export class FailoverClient {
     return (await (await this.#directory)?.operatorKey?.()) ?? null;
   }
 
-  /** Tries each known agent once and returns the first response, or else the error that explains most. */
+  /** Tries each known agent once and returns the first response, or else the most informative error. */
   async #round<T>(
     send: (endpoint: Endpoint) => Promise<T>,
     goesOn: typeof isWorthAnotherAgent,
@@ -150,7 +150,7 @@ export class FailoverClient {
     return { error: errors.find(isResponse) ?? errors[0]! };
   }
 
-  /** Yields the agents of one round. A directory is asked only if the current agent fails, and may add to `errors`. */
+  /** Yields the agents to try. The directory is listed only if the current agent fails; its error goes into `errors`. */
   async *#candidates(errors: LoadswarmError[]): AsyncGenerator<string> {
     if (this.#openDirectory === null) return yield* this.#known;
     if (this.#known.length > 0 && this.#silence === null) yield this.current;
@@ -174,10 +174,10 @@ export class FailoverClient {
     return (await this.#directory)?.open(agent) ?? endpointAt(agent, this.#options.token ?? null);
   }
 
-  /** `error` is undefined if another request has found the current agent to be silent. */
+  /** Makes `agent` the current agent. `error` is undefined if it was a different request that saw the old agent fail. */
   #moveTo(agent: string, error: LoadswarmError | undefined): void {
     const [from, why] = [this.current, this.#silence ?? error];
-    // A request that was slow, and was served by the previous agent, is no reason to go back there.
+    // The current agent has not failed, so this is a late response from the previous agent. Do not switch back.
     if (why === undefined) return;
     this.#known = [agent, ...this.#known.filter((each) => each !== agent)];
     this.#refreshedAtMs = Number.NEGATIVE_INFINITY;
@@ -193,7 +193,7 @@ export class FailoverClient {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });
       if (!Array.isArray(members)) return;
       const alive = members.filter((member) => member?.state === undefined || member.state === "alive");
-      // The current agent may be the one that is cut off, so the members that it cannot reach are worth trying last.
+      // Keep unreachable members as a last resort, because it may be the current agent that is partitioned.
       const usable = [...alive, ...members.filter((member) => member?.state === "unreachable")];
       const origins = usable
         .map((member) => reachableOrigin(member?.api, this.current))

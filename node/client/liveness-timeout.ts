@@ -1,8 +1,8 @@
-// Provides the timeouts of requests to agents. None counts the time in which this process itself was stalled.
+// Timeouts for requests to agents. They exclude any time during which this process itself was stalled.
 
 import { type Endpoint, fetchFrom } from "./endpoint.ts";
 
-/** A stall counts as at most two such ticks, so a longer tick would leave an agent less time after it. */
+/** The timer's interval. A stall of this process counts as at most two ticks, so the tick should stay short. */
 const TICK_MS = 100;
 const PROBE_EVERY_MS = 1000;
 /** The overall limit is twice the time that a gather takes at the highest round-trip time that a swarm supports. */
@@ -13,7 +13,7 @@ export interface Timeout {
   end(): void;
 }
 
-/** Is like `AbortSignal.timeout`, but a process that is suspended or starved of CPU can still read its response. */
+/** Like `AbortSignal.timeout`, but time during which this process is suspended or starved of CPU does not count. */
 export function whileAwake(timeoutMs: number): Timeout & { leftMs(): number } {
   const controller = new AbortController();
   let leftMs = timeoutMs;
@@ -39,7 +39,7 @@ export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, ma
       const seconds = Math.round(maxMs / 1000);
       return controller.abort(new Error(`the agent is alive, but has not sent its response within ${seconds} s`));
     }
-    // Each further probe would need a connection of its own, which makes a late agent later.
+    // Send one probe at a time. Each extra probe would need a new connection, and slow down a busy agent further.
     if (isProbing) return;
     isProbing = true;
     let timeout: Timeout | undefined;

@@ -1,5 +1,4 @@
-// Resolves the imports between the program's own files without looking at the disk. Node would check the file, its real
-// path and the nearest package.json for each of two thousand imports, which takes a third of the start-up time.
+// Returns the value that represents a bucket: the one with the same relative error to both of the bucket's bounds.
 
 import { registerHooks } from "node:module";
 

@@ -30,7 +30,7 @@ const NO_SCENARIO: ScenarioTotals = {
   phases: PHASES.map(() => EMPTY_SKETCH),
 };
 
-/** This stands for an interval on which no agent has reported. */
+/** The all-zero value of an interval on which no agent has reported. */
 export const NO_INTERVAL: Omit<Interval, "index"> = {
   started: 0,
   dropped: 0,
@@ -136,7 +136,7 @@ function mergeInterval(a: Interval, b: Interval): Interval {
 
 export type Observed = Pick<Point, "targetCpu" | "targetMemory">;
 
-/** Observations of the target are not added, because two agents that scraped it in one interval saw the same target. */
+/** Takes the maximum of the target's CPU and memory, not the sum, because both agents scraped the same target. */
 export function highestObserved(a: Observed, b: Observed): Observed {
   const highest: { -readonly [K in keyof Observed]: number } = {};
   for (const key of ["targetCpu", "targetMemory"] as const)

@@ -3,10 +3,10 @@
 
 const MORE = 0x80;
 const HAS_GAP = 0x40;
-/** A count takes at most eight bytes and a gap three. */
+/** The maximum encoded size of one bucket: eight bytes for the count and three for the gap. */
 const MAX_BUCKET_BYTES = 11;
 
-/** A writer is meant to be used again and again, because it keeps its buffer. */
+/** Encodes the buckets of a sketch. Reuse one writer for many sketches, because it keeps its buffer. */
 export class BucketWriter {
   #bytes = Buffer.alloc(0);
   #length = 0;
@@ -26,7 +26,7 @@ export class BucketWriter {
     this.#next = bucket + 1;
     if (count < HAS_GAP) this.#bytes[this.#length++] = count | flag;
     else {
-      // Only the sum of invented counts can be larger, and it could not be read back.
+      // Only bogus counts from a peer can add up to more. Clamp the count, so that it can still be decoded.
       const safe = Math.min(count, Number.MAX_SAFE_INTEGER);
       this.#bytes[this.#length++] = (safe & (HAS_GAP - 1)) | flag | MORE;
       this.#varint(Math.floor(safe / HAS_GAP));
@@ -45,7 +45,7 @@ export class BucketWriter {
   }
 }
 
-/** Steps through the buckets of a text. A number that does not end is read as Infinity. */
+/** Iterates over the buckets in a packed string. An unterminated varint is read as Infinity. */
 export class BucketReader {
   bucket: number;
   count = 0;

@@ -1,5 +1,5 @@
-// Shrinks the sketches that are kept or passed on unread: those of a run's time series, and those of its requests. A
-// plain sketch takes at least 16 bytes for each bucket, and a packed one takes about one.
+// Compresses the sketches that are mostly stored or forwarded without being read: those of time series and requests. A
+// plain sketch takes at least 16 bytes per bucket, and a packed sketch takes about one byte.
 
 import { BucketReader, BucketWriter } from "./packed-buckets.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, type SketchData } from "./sketch.ts";
@@ -72,7 +72,7 @@ export function textOf(sketch: SketchData, first = 0): string {
   return writer.text();
 }
 
-/** Returns the same as `mergeSketch`. The sum of two packed sketches is packed too, and needs no lists. */
+/** Merges two sketches like `mergeSketch`. If both are packed, it does so without unpacking and returns a packed one. */
 export function mergePacked(a: SketchData, b: SketchData): SketchData {
   const [leftText, rightText] = [packedTextOf(a), packedTextOf(b)];
   if (leftText === undefined || rightText === undefined) return mergeSketch(a, b);
@@ -100,7 +100,7 @@ function bucketsOf(text: string): Buckets {
 
 /** Returns the buckets of a text. `first` is the lowest possible bucket. */
 export function unpack(text: string, first = 0): Buckets {
-  // A bucket takes at least one byte. Lists that need not grow spare garbage.
+  // Each bucket takes at least one byte, so preallocate that many entries. Growing the arrays would create garbage.
   const index = new Array<number>(text.length);
   const count = new Array<number>(text.length);
   let length = 0;

@@ -4,7 +4,7 @@
 import type { Series } from "./series/series.ts";
 import type { SketchData } from "./sketch.ts";
 
-/** Lists the reasons for which an arrival that was due may not start. */
+/** The reasons why a scheduled iteration can be dropped instead of started. */
 export const DROP_REASONS = [
   "late",
   "max_vus",
@@ -59,11 +59,11 @@ export interface ScenarioTotals {
   /** The phase durations of all requests that were written, indexed like PHASES. */
   readonly phases: readonly SketchData[];
   /**
-   * This equals `started` for constant-vus and ramping-vus, and is absent if 0. Only agents of the previous release read
-   * it, and without it they would not report lost VU time.
+   * Equals `started` for constant-vus and ramping-vus, and is absent if 0. It exists only for agents of the previous
+   * release, which need it to report lost VU time.
    */
   readonly meteredStarts?: number;
-  /** The started iterations that had missed their time and were made up later. It is absent if 0. */
+  /** The number of iterations that missed their scheduled time but were started later. Absent if 0. */
   readonly madeUp?: number;
 }
 
@@ -85,13 +85,13 @@ export interface Point {
   readonly bottleneck: number;
   /**
    * `vuMs` is the time that the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
-   * `missedVuMs` is the rest of its share, for which it had no lease or no room, or refused a target. Each is absent if 0.
+   * `missedVuMs` is assigned time that it did not run: no lease, no capacity or a refused target. Each is absent if 0.
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;
   /** The number of VUs that were in an iteration when the agent reported. It is absent if 0. */
   readonly vus?: number;
-  /** The highest values that the target's own metrics showed in the interval, if the agent scraped them. */
+  /** The target's highest CPU and memory use in the interval, if this agent scraped the target's metrics. */
   readonly targetCpu?: number;
   readonly targetMemory?: number;
 }
@@ -116,11 +116,11 @@ export interface Totals {
   readonly shortOfCpu?: readonly string[];
   /** This lists the busiest of the agents that have not finished. It is absent if it is empty. */
   readonly loads?: readonly MemberLoad[];
-  /** A run with wider intervals also has its latest seconds, each with its number as its index. It is absent if empty. */
+  /** Per-second results for the latest seconds, indexed by second. Present only if intervals are longer than a second. */
   readonly recent?: readonly Interval[];
 }
 
-/** Totals have this many recent seconds. Each adds a sketch to every response to a query. */
+/** The maximum length of `Totals.recent`. Each second adds a sketch to every query response. */
 export const RECENT_SECONDS = 120;
 
 export interface MemberLoad {
@@ -139,7 +139,7 @@ export interface Unready {
   readonly reason: string;
 }
 
-/** Totals list at most this many refusals and as many unready agents, so that a report does not grow with the swarm. */
+/** The limit on each of `Totals.refusals` and `Totals.unready`, so that a report does not grow with the swarm. */
 export const MAX_REFUSALS = 10;
 
 /** An agent's allow-list refused a target of the plan, so the agent could not send its share to that target. */
@@ -165,11 +165,11 @@ export interface Snapshot {
   readonly points: readonly Point[];
 }
 
-/** Only a run that lasts until it is stopped is planned for longer than a year. */
+/** A planned duration above this (one year) means that the run lasts until it is stopped. */
 const ENDLESS_MS = 365 * 86_400_000;
-/** A wider interval lets the time series of such a run cover more than its first two and a half hours. */
+/** The interval width for runs without an end. At 10 s, the time series covers the first two and a half hours. */
 const ENDLESS_INTERVAL_MS = 10_000;
-/** Only a run without an end reaches this interval. It takes all that happens later, and is not shown. */
+/** The last interval index, which only endless runs reach. All later results go into it, and it is not displayed. */
 export const LAST_INTERVAL = 900;
 
 /**
@@ -181,7 +181,7 @@ export function intervalMs(runDurationMs: number): number {
   return Math.max(1, Math.ceil(runDurationMs / 600_000)) * 1000;
 }
 
-/** Returns the counts that are above 0. Optional counts are absent if 0, so that equal results have one form. */
+/** Returns only the counts above 0. Optional counts are omitted if 0, so that equal results are represented equally. */
 export function nonZero<K extends string>(counts: Readonly<Record<K, number>>): Partial<Record<K, number>> {
   const kept: Partial<Record<K, number>> = {};
   for (const key in counts) if (counts[key] > 0) kept[key] = counts[key];

@@ -31,10 +31,7 @@ export const BOTTLENECK_UTILIZATION = 0.95;
 const STRAINED_PACING_MS = 2;
 /** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
 const MIN_STARTS = 20;
-/**
- * A thread that misses more than this fraction of its arrivals is the bottleneck. A garbage collection pause could
- * explain less.
- */
+/** A thread that misses more than this fraction of its arrivals is the bottleneck. A GC pause can cause fewer misses. */
 const BOTTLENECK_MISSED = 0.001;
 
 export function verdictOf(load: ThreadLoad): GeneratorVerdict {
@@ -47,7 +44,7 @@ export function verdictOf(load: ThreadLoad): GeneratorVerdict {
 
 /** Up to this many missed arrivals in a run are tolerated, because one brief stall of the machine can cause them. */
 const MAX_STALL_MISSES = 4;
-/** A few missed arrivals are tolerated only if they are at most this fraction of the run. */
+/** `MAX_STALL_MISSES` applies only if the misses are at most this fraction of the run's arrivals. */
 const MAX_STALL_FRACTION = 0.2;
 
 /**

@@ -18,11 +18,11 @@ export interface SketchData {
   readonly max: number;
 }
 
-/** Each doubling of the value is divided into 2^schema buckets. */
+/** The number of buckets per doubling of the value. This is 2^6, as in schema 6 of Prometheus native histograms. */
 const PER_OCTAVE = 64;
-/** The first bucket also holds all values below 2^-10 ms (1 us). */
+/** The buckets start at 2^-10 ms (about 1 us). Smaller values are counted in the first bucket. */
 const LOWEST_EXPONENT = -10;
-/** The last bucket also holds all values above 2^26 ms (18.6 hours). */
+/** The buckets span this many doublings, up to 2^26 ms (18.6 hours). Larger values are counted in the last bucket. */
 const OCTAVES = 36;
 
 /** The number of buckets in a sketch. Every index in a SketchData is less than this. */
@@ -39,8 +39,8 @@ export const EMPTY_SKETCH: SketchData = { index: [], count: [], sum: 0, min: 0, 
 export const BOUNDS = Float64Array.from({ length: BUCKETS }, (_, i) => 2 ** (LOWEST_EXPONENT + (i + 1) / PER_OCTAVE));
 
 /**
- * The lookup table has 2^7 cells per doubling. A cell (1/128) is narrower than the narrowest bucket (1.09 %), so it
- * contains at most one bucket bound.
+ * The lookup table `CELLS` divides each doubling into 2^7 cells. A cell (1/128) is narrower than the narrowest bucket
+ * (1.09 %), so it contains at most one bucket bound.
  */
 const CELL_BITS = 7;
 /** Shifting the upper 32 bits of a double by this amount leaves the sign, the exponent and the top mantissa bits. */

@@ -2,9 +2,7 @@
 
 import { DROP_REASONS, type ScenarioTotals, type Snapshot } from "./results.ts";
 
-/**
- * These drop reasons are the generator's own limits. The others come from a slow target (max_vus), the plan or a stop.
- */
+/** The drop reasons caused by the generator's limits. The others come from a slow target (max_vus), the plan or a stop. */
 const OWN_LIMITS = (["late", "no_connection"] as const).map((reason) => DROP_REASONS.indexOf(reason));
 
 /** Reports are about one second apart, and the first comes about one second after the start of a run. */
@@ -27,8 +25,8 @@ interface Counted {
 }
 
 /**
- * Tracks one agent's unmet rate from its latest reports. If other agents have spare capacity, its share moves to them
- * within seconds. The remainder, summed over all agents, is the rate that the swarm cannot send.
+ * Tracks one agent's unmet rate from its latest reports. If other agents have spare capacity, they take over the unmet
+ * load within seconds. What remains, summed over all agents, is the rate that the swarm cannot send.
  */
 export class Unmet {
   readonly #runs = new Map<string, Counted>();

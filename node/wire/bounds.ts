@@ -68,7 +68,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.fromMs": MAX_ABSENCES,
   "Absences.untilMs": MAX_ABSENCES,
   "Control.decisions": MAX_DECISIONS,
-  // A miss is five numbers.
+  // Each miss is encoded as five numbers.
   "Decision.misses": 5 * MAX_MISSES,
   "Frame.receipts": MAX_RECEIPTS,
   "Receipt.membersGaps": MAX_POSITIONS,

@@ -71,9 +71,9 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
 }
 
 /**
- * Decodes and validates a frame. Any invalid input throws WIRE_INVALID. Parts that are empty or false are absent from
- * the result. `authority` drops and counts member records that their member has not signed. `operators` drops and
- * counts runs that no operator permits or whose plan this version cannot parse.
+ * Decodes and validates a frame. Any invalid input throws WIRE_INVALID. Fields that are empty or false are omitted.
+ * With `authority`, member records without their member's signature are dropped and counted. With `operators`, runs
+ * without a valid permit, or whose plan this version cannot parse, are dropped and counted.
  */
 export function decodeFrame(
   bytes: Uint8Array,
@@ -139,8 +139,8 @@ function runFor(wire: Loose, operators: Operators | null): RunRecord[] {
     return operators.permits(run.spec) ? [operators.withPermitted(run)] : [];
   } catch (cause) {
     if (operators === null || !(cause instanceof UnknownPlan)) throw cause;
-    // The plan probably comes from a neighbouring version. Only the run is dropped, because membership depends on the
-    // rest of the frame.
+    // The plan probably comes from an agent of another version. Drop only the run, because the membership protocol
+    // needs the rest of the frame.
     operators.refuse(String(wire["id"]), cause.message);
     return [];
   }

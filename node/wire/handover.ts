@@ -10,7 +10,7 @@ export function handoverToWire(handover: Handover): Loose {
   return { ...handover, kind: HANDOVER_KINDS.indexOf(handover.kind), ranges };
 }
 
-/** Only the core knows the run's plan, so it checks that the ranges lie within their pools. */
+/** Decodes a handover. The core checks that the ranges lie within their pools, because only it knows the plan. */
 export function handoverFromWire(wire: Loose): Handover {
   const numbers = counts(wire, "ranges");
   if (numbers.length % NUMBERS_PER_RANGE !== 0) throw invalid("a handover has an incomplete range");

@@ -20,9 +20,7 @@ export interface Permission {
   readonly swarm: string;
   /** The SHA-256 of the plan's canonical document, in hex. */
   readonly planHash: string;
-  /**
-   * The SHA-256 of the run's idempotency key, in hex. It ties the permit to one run, however often that is published.
-   */
+  /** The SHA-256 of the run's idempotency key, in hex. It limits the permit to one run, even if that is published again. */
   readonly keyHash: string;
   /** The latest `notAfter` that the run may have, in milliseconds since the epoch. */
   readonly notAfterMs: number;
@@ -85,7 +83,7 @@ export function keyHashOf(permit: string): string | null {
 /** The fields of a run that determine whether it is permitted. */
 type Wanted = Pick<RunSpec, "id" | "plan" | "planHash" | "notAfterMs" | "permit">;
 
-/** Identifies the plan in an agent's own configuration by the hashes of its document and of its idempotency key. */
+/** Identifies the plan in the agent's own configuration, which needs no permit, by its plan hash and key hash. */
 export type OwnPlan = Pick<Permission, "planHash" | "keyHash">;
 
 /** Checks runs against the operators whose permits this agent accepts. Without operators, every run is permitted. */
@@ -175,12 +173,12 @@ function payloadOf({ swarm, planHash, keyHash, notAfterMs }: Permission): Buffer
   return Buffer.from(JSON.stringify(["loadswarm run 1", swarm, planHash, keyHash, notAfterMs]));
 }
 
-/** Returns the public key of a private one, in the form that `--operators` takes. */
+/** Derives the public key from a private key, in the format that `--operators` takes. */
 export function operatorOf(key: KeyObject): string {
   return `ed25519:${createPublicKey(key).export({ format: "jwk" }).x}`;
 }
 
-/** Parses an operator's public key. Throws if the text is not one. */
+/** Parses an operator's public key. Throws if the text is not a valid key. */
 function publicKeyOf(operator: string): KeyObject {
   const x = OPERATOR.exec(operator)?.[1];
   if (x === undefined) throw new Error(`${operator} is not a public key`);

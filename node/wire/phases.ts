@@ -1,5 +1,4 @@
-// Converts the phases, absences and abort of a run's control register, and its console lines, to and from their wire
-// form.
+// Converts a run's setup and teardown state, absences, abort reason and console lines to and from their wire form.
 
 import type { Frame } from "../core/frame.ts";
 import { LOGS, MAX_PHASE_ATTEMPTS, MAX_REASON_LENGTH } from "../core/limits.ts";

@@ -15,7 +15,7 @@ export function queryToWire({ scope, isFolded, ...query }: Query): Loose {
   return { ...query, folded: isFolded || undefined, scope: scope && scopeToWire(scope) };
 }
 
-/** Decodes a query. One without a scope requests no series, so `fromPoint` and `sinceMs` are left absent. */
+/** Decodes a query. A query without a scope requests no time series, so it gets no `fromPoint` or `sinceMs`. */
 export function queryFromWire(wire: Loose): Query {
   const query: Draft<Query> = {
     id: count(wire, "id"),

@@ -114,7 +114,7 @@ export function intervalFromWire(wire: Loose): Interval {
   return { ...pointFromWire(wire), agents: count(wire, "agents") };
 }
 
-/** A long run has more seconds than a time series may have intervals. */
+/** Decodes a per-second interval. It bypasses the limit on `index`, which the seconds of a long run can exceed. */
 function secondFromWire(wire: Loose): Interval {
   return { ...intervalFromWire(Object.create(wire, { index: { value: 0 } })), index: count(wire, "index") };
 }

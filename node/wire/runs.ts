@@ -30,8 +30,8 @@ const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
 const LEVEL_KEY = /^\{"protocolLevel":([1-9]\d{0,5}),/;
 
 /**
- * Returns a document as it travels. The level is a key of the plan there, so the plan's hash covers it, and a receiver
- * can drop a run that is too new before it parses the plan.
+ * Adds `protocolLevel` as the first key of a plan document for the wire. The plan's hash then covers the level, and a
+ * receiver can drop a run that is too new without parsing the plan.
  */
 export function withLevel(document: string, level: number | undefined): string {
   return level === undefined ? document : `{"protocolLevel":${level},${document.slice(1)}`;
@@ -143,7 +143,7 @@ function planOf(document: string, hash: string): Plan {
   return parsed.plan;
 }
 
-/** An agent calls this for a plan that it publishes, so that it does not parse it again when a peer sends it back. */
+/** Caches a parsed plan. Agents also call this when publishing, to avoid parsing the plan again when it comes back. */
 export function rememberPlan(hash: string, plan: Plan): void {
   if (knownPlans.get(hash)?.deref() !== undefined) return;
   if (knownPlans.size >= MAX_KNOWN_PLANS) knownPlans.delete(knownPlans.keys().next().value!);

@@ -1,4 +1,4 @@
-// Converts a list of series to and from its wire form, in which every text stands once, in a table.
+// Converts a list of series to and from its wire form, which stores each string once in a string table.
 
 import { BucketReader } from "../metrics/packed-buckets.ts";
 import { packedSketch, textOf, unpack } from "../metrics/packed-sketch.ts";
@@ -37,7 +37,7 @@ const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requ
 /** Returns the position of a text in the table, and adds the text if it is new. */
 type Intern = (text: string) => number;
 
-/** Encodes series. A key that is over a limit is shortened, because the receiver would refuse the whole frame. */
+/** Encodes series. Too many tags and too long strings are truncated, or the receiver would refuse the whole frame. */
 export function seriesToWire(list: readonly Series[]): Loose {
   const positions = new Map<string, number>([["", 0]]);
   const intern: Intern = (string) => {
@@ -79,7 +79,7 @@ function valueToWire(value: SeriesValue, intern: Intern): Loose {
     case "failures":
       return { count: value.count, sample: intern(value.sample.slice(0, MAX_SAMPLE_BYTES)), traceId: value.traceId };
     case "traces":
-      // Only the agent's own exporters need the rest.
+      // Send only the slowest requests. The others are exemplars, which only this agent's exporters use.
       return { traces: value.requests.slice(0, MAX_SLOWEST) };
   }
 }
@@ -129,7 +129,7 @@ class Table {
       const id = pairs[i]! * this.#strings.length + pairs[i + 1]!;
       let tag = this.#tags.get(id);
       if (tag === undefined) this.#tags.set(id, (tag = { name, value, isReserved: pairs[i]! % 2 === 1 }));
-      // Two long names can become equal when they are shortened or encoded.
+      // Skip a duplicate name: two different tag names can become equal when the sender truncates or encodes them.
       if (tags.at(-1)?.name !== name) tags.push(tag);
     }
     return tags;
@@ -146,7 +146,7 @@ function valueFromWire(type: SeriesType, wire: Loose, table: Table): SeriesValue
     }
     case "rate": {
       const total = count(wire, "count");
-      // A thread may be read between its two stores, so an excess is not the sign of a hostile peer.
+      // Clamp `hits` rather than reject it: a thread's counters may be read between its updates of `hits` and `total`.
       return { type, hits: Math.min(total, count(wire, "hits")), total };
     }
     case "trend": {

@@ -2,7 +2,8 @@
 //
 // A member's id is its libp2p peer id, which contains its Ed25519 public key, so any agent can verify a record. The
 // signature does not cover what is derived from agreed views: when the member's share starts and ends, and that it was
-// lost. A member that has restarted also shows a signature of each predecessor, so that no peer can claim another's vote.
+// lost. A restarted member also carries a signature from each of its previous identities, so that no peer can claim
+// another member's vote.
 
 import { hash } from "node:crypto";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
@@ -11,10 +12,10 @@ import type { MemberId, MemberRecord, Predecessor } from "../core/records.ts";
 
 export const SIGNATURE_BYTES = 64;
 
-/** The signature cache holds twice as many entries as the core keeps members: each can sign as alive and as leaving. */
+/** Twice the number of members that the core keeps, because each member can sign an alive and a leaving record. */
 const MAX_CACHED_SIGNATURES = 20_000;
 
-/** A predecessor's signature travels in the record, so the cache only notes that it is valid. */
+/** The cache value for a verified predecessor signature. The signature itself is in the record, so it is not cached. */
 const NO_SIGNATURE = new Uint8Array(0);
 
 /** Provides and verifies the signatures of member records. */
@@ -23,7 +24,7 @@ export interface Authority {
    * Returns the signature to send with a record, or null if it is unknown, in which case the record must not be sent.
    */
   signatureOf(record: MemberRecord): Uint8Array | null;
-  /** Returns true if the record's own member made this signature for it. */
+  /** Returns true if `signature` is a valid signature of the record by the member that it describes. */
   verify(record: MemberRecord, signature: Uint8Array): boolean;
 }
 
@@ -33,7 +34,7 @@ export function signMember(record: MemberRecord, key: Ed25519PrivateKey): Uint8A
   return key.sign(Buffer.from(payloadOf(record, record.state === "left"))) as Uint8Array;
 }
 
-/** Signs, with the key of a dead agent, that the agent `successor` takes its place. */
+/** Uses a dead agent's key to sign the statement that the agent `successor` replaces it. */
 export function signSuccessor(successor: MemberId, key: Ed25519PrivateKey): string {
   return Buffer.from(key.sign(Buffer.from(successorPayloadOf(successor))) as Uint8Array).toString("base64");
 }
@@ -128,10 +129,7 @@ function payloadOf(record: MemberRecord, left: boolean): string {
   return JSON.stringify(["loadswarm member 1", id, incarnation, left, name, zone, addresses, api, weight, view]);
 }
 
-/**
- * Returns the payloads that the member may have signed. Peers mark a member as lost, so it signed as alive or as
- * leaving.
- */
+/** Returns the payloads that the member may have signed. A "lost" record was signed as either alive or leaving. */
 function possiblePayloads(record: MemberRecord): string[] {
   const { state } = record;
   return state === "lost" ? [payloadOf(record, false), payloadOf(record, true)] : [payloadOf(record, state === "left")];

@@ -7,15 +7,15 @@ import { levelOf } from "../core/view/levels.ts";
 import { MIN_PROTOCOL_LEVEL } from "../plan/required-level.ts";
 import { planHash } from "./plan-hash.ts";
 
-/** Returns the level of a frame's sender if it is too low. An agent that asks to join sends its own record. */
+/** Returns the sender's protocol level if it is too low, or else null. A join request has the sender's member record. */
 export function tooOldLevel({ members = [] }: Frame, sender: MemberId): number | null {
   const record = members.find(({ id }) => id === sender);
   return record !== undefined && levelOf(record) < MIN_PROTOCOL_LEVEL ? levelOf(record) : null;
 }
 
 /**
- * The wire has no message for a refusal. But every release logs the first error of a plan that it cannot read, once for
- * each run id, and then drops the run. So the sentence travels as the invalid name of a scenario.
+ * Builds a frame that makes an old agent log why it is refused. The protocol has no refusal message, but every release
+ * logs the first error of an invalid plan once and drops the run. So the text is sent as an invalid scenario name.
  */
 export function refusalFrame(self: MemberId): Frame {
   const sentence = "this agent is too old to join the swarm; upgrade it one minor version at a time";

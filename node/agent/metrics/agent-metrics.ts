@@ -43,7 +43,7 @@ export interface MetricsSources {
   network(): NetworkCounters;
   /** Returns the counts of connections to targets and of requests in flight. */
   openCounts(): OpenCounts;
-  /** Returns what the processes that run scripts use, which counts as the agent's own use. */
+  /** Returns the CPU time and memory of the script processes, which are added to the agent's own usage. */
   sandboxUsage?(): { readonly cpuSeconds: number; readonly residentBytes: number };
   unmetPerSecond(): number;
   dropped(): Readonly<Dropped>;
@@ -60,12 +60,12 @@ export interface MetricsSources {
  */
 const FINISHED_MS = 60_000;
 
-/** An observation is exported until the next one is overdue by this long, which means that another agent scrapes. */
+/** A scrape of the target is exported until the next is this long overdue, which means that another agent took over. */
 const OBSERVATION_GRACE_MS = 5000;
 
 /**
- * An export has no room for more values of one tag (cardinality.ts), so further ones are summed before each series is
- * turned into readings. A higher limit makes every push of a run with many URLs cost more.
+ * An export keeps this many values per tag (cardinality.ts). Series with further values are summed before they are
+ * converted to readings. A higher limit would make each push more expensive for a run with many URLs.
  */
 const MAX_TAG_VALUES = 500;
 
@@ -120,8 +120,8 @@ export class AgentMetrics {
   }
 
   /**
-   * Gathers the results of a run that has ended. A read only starts a gather for the next one, so an agent that
-   * exits after the run would otherwise push no verdict, or an earlier one.
+   * Starts gathering an ended run's results now. `read` returns cached results and refreshes them in the background, so
+   * an agent that exits right after the run would otherwise push an outdated verdict, or none.
    */
   #gatherFinal(run: string): void {
     if (this.exporterReadings.length === 0) return;
@@ -229,7 +229,7 @@ export class AgentMetrics {
     const phases = this.#phases.get(run);
     const folded = this.#foldings.getOrInsertComputed(run, () => foldingBeyond(MAX_TAG_VALUES)).of(series);
     const all = phases === undefined ? folded : mergeSeries(folded, phases.series);
-    // The counters began with setup if it ran here. A later start time would look like a reset.
+    // If setup ran on this agent, the counters started then. A later start time would look like a counter reset.
     const startMs = Math.min(startAtMs, phases?.startMs ?? startAtMs);
     return readingsOfRun(names, totals.scenarios, all, startMs, this.#detailOf(run, members));
   }
@@ -309,7 +309,7 @@ export class AgentMetrics {
   }
 }
 
-/** Returns the VUs that each closed-model scenario with a duration currently requires of the whole swarm. */
+/** Returns the swarm-wide number of VUs that is planned now, for each closed-model scenario with a duration. */
 function plannedVus({ run, plan, startAtMs, endAtMs, factors }: Measured["assignment"], nowMs: number): Reading[] {
   return plan.scenarios.flatMap((scenario) => {
     const { name, executor } = scenario;

@@ -10,7 +10,7 @@ import { K6Series, type K6SeriesOptions } from "../../outputs/remote-write/k6-se
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Logger } from "../log.ts";
 
-/** One URL with one status takes nine series. Receivers are sized by series, so raise this only with their capacity. */
+/** Each URL and status takes nine series. Raise this limit only if the receivers have capacity for more series. */
 const MAX_SERIES = 5000;
 const TICK_MS = 1000;
 
@@ -51,7 +51,7 @@ export class K6Push {
     await this.#series.close(false);
   }
 
-  /** A run that has ended is pushed once more and forgotten, so that the next one with the same labels starts at 0. */
+  /** Pushes each ended run a last time and forgets it, so that the next run with the same labels starts at 0. */
   #tick(): void {
     const { record, now, log } = this.#options;
     const { totals } = this.#series;
@@ -67,7 +67,7 @@ export class K6Push {
       if (totals.hasOverflowed) log.warn({ run: id }, `k6's series beyond ${MAX_SERIES} were added up as __other__`);
       this.#series.push();
       totals.forget(id);
-      // This push ends the series in the tables, so that the next run begins them with a zero.
+      // This second push marks the run's series as ended, so that the next run starts them from zero.
       this.#series.push();
       this.#runs.delete(id);
     }

@@ -1,4 +1,4 @@
-// Hands the pushes that a leaving agent could not deliver to a member that stays, and takes those of other leavers.
+// When an agent leaves, passes its undelivered metrics pushes to a remaining member, which then sends them.
 
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,9 +7,9 @@ import type { MemberRecord } from "../../core/records.ts";
 import type { CallNetwork } from "../../mesh/network.ts";
 import type { Push } from "../../outputs/remote-write/send-queue.ts";
 
-/** A leaver hands over at most this many bytes of its newest pushes, which is half of what an agent queues. */
+/** A leaving agent hands over at most this many bytes of its newest pushes. This is half of an agent's push queue. */
 const MAX_RELAYED_BYTES = 8 * 1024 * 1024;
-/** A leaver asks at most this many members, each for this long. More would delay its exit when its peers are gone too. */
+/** A leaving agent tries `MAX_ATTEMPTS` members for `ATTEMPT_MS` each. More would delay its exit if they are gone. */
 const MAX_ATTEMPTS = 3;
 const ATTEMPT_MS = 2000;
 
@@ -24,13 +24,13 @@ const REQUEST = v.object({
 
 export interface RelayPeers {
   readonly network: CallNetwork;
-  /** Returns the other members that stay. */
+  /** Returns the other members that are not leaving. */
   members(): readonly MemberRecord[];
 }
 
 export class PushRelay {
   readonly #peers: RelayPeers;
-  /** Only an agent with the same receiver takes pushes. The URL is hashed, because it may hold credentials. */
+  /** The hash of the remote write URL, which must match between the two agents. The URL itself may hold credentials. */
   readonly #receiver: string;
 
   constructor(peers: RelayPeers, url: string) {
@@ -38,7 +38,7 @@ export class PushRelay {
     this.#receiver = createHash("sha256").update(url).digest("hex");
   }
 
-  /** `adopt` queues a leaver's pushes, and returns false if this agent is leaving too. */
+  /** Accepts pushes from leaving agents. `adopt` queues them, or returns false if this agent is leaving too. */
   serve(adopt: (pushes: readonly Push[]) => boolean): Promise<void> {
     return this.#peers.network.serve(async (request) => {
       const { receiver, pushes } = v.parse(REQUEST, JSON.parse(request.toString()));
@@ -49,7 +49,7 @@ export class PushRelay {
     });
   }
 
-  /** Resolves to the pushes that no member has taken. Counts are cumulative, so the newest matter most. */
+  /** Hands over the newest pushes, which matter most as counts are cumulative. Returns the pushes that nobody took. */
   async handOver(pushes: readonly Push[]): Promise<readonly Push[]> {
     let sizeBytes = 0;
     const sizeOf = ({ bodies }: Push): number => Object.values(bodies).reduce((sum, { length }) => sum + length, 0);
@@ -59,7 +59,7 @@ export class PushRelay {
       .slice(first)
       .map((push) => ({ ...push, bodies: mapBodies(push.bodies, (body) => Buffer.from(body).toString("base64")) }));
     const request = Buffer.from(JSON.stringify({ receiver: this.#receiver, pushes: encoded }));
-    // Members are tried in a random order, so that many leavers do not fill the queue of one.
+    // Try members in random order, so that many leaving agents do not all fill the same member's queue.
     const members = this.#peers.members().map((member) => ({ member, rank: Math.random() }));
     for (const { member } of members.sort((a, b) => a.rank - b.rank).slice(0, MAX_ATTEMPTS)) {
       const call = this.#peers.network.call(member, request).catch(() => null);

@@ -1,20 +1,20 @@
-// Keeps the samples of one run until the command that follows it has read them. If that is too slow, the oldest go.
+// Buffers a run's samples until the CLI command has read them. If it reads too slowly, the oldest are dropped.
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { SamplePage } from "../../metrics/samples/page.ts";
 
-/** This holds about 400,000 requests with a check. More would bridge a longer pause of the command. */
+/** Enough for about 400,000 requests with one check each. A larger buffer would let the reader pause for longer. */
 export const MAX_BUFFER_BYTES = 64 * 1024 * 1024;
-/** This much is kept of what has been read, for a second command that follows the same run. */
+/** This many bytes are kept after they have been read, in case a second command follows the same run. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 /** A larger page would stall the main threads of the agents that encode it. */
 const MAX_PAGE_BYTES = 1024 * 1024;
 
 export class SampleBuffer {
   readonly #maxBytes: number;
-  /** `total` counts the samples up to the end of a batch. */
+  /** Each batch's `total` is the cumulative number of samples, including that batch. */
   readonly #batches: (SampleBatch & { readonly total: number })[] = [];
-  /** Batches are numbered from 0. This is the number of the oldest one that is kept. */
+  /** The number of the oldest batch still in the buffer. Batches are numbered from 0. */
   #first = 0;
   #confirmed = 0;
   #sizeBytes = 0;
@@ -27,7 +27,7 @@ export class SampleBuffer {
   add({ count, bytes }: SampleBatch): void {
     this.#total += count;
     if (bytes.length === 0) return;
-    // The copy does not keep alive the larger message in which the batch arrived.
+    // Copy the bytes, so that the larger message that contained them can be garbage collected.
     this.#batches.push({ count, bytes: new Uint8Array(bytes), total: this.#total });
     this.#sizeBytes += bytes.length;
     while (

@@ -1,5 +1,5 @@
-// Takes the samples of this agent's runs, keeps them for the commands that asked for them, and fetches those of other
-// agents on a command's behalf. An agent never learns where the samples go, so no plan can make it send them anywhere.
+// Buffers the samples of this agent's runs for the CLI commands that requested them, and fetches other agents' samples
+// for those commands. Agents never learn where the samples go, so a plan cannot make an agent send them anywhere.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "valibot";
@@ -16,7 +16,7 @@ import { SampleBuffer } from "./sample-buffer.ts";
 const KEEP_MS = 60_000;
 /** An agent that leaves waits this long for a command to read its last samples. */
 const DRAIN_MS = 5000;
-/** A command that has not asked for this long is not waited for. */
+/** A leaving agent does not wait for a command that has not requested samples for this long. */
 const READER_GONE_MS = 10_000;
 
 const REQUEST = v.object({
@@ -25,7 +25,7 @@ const REQUEST = v.object({
   isOver: v.boolean(),
 });
 
-/** This is what the agent knows of its swarm. */
+/** The swarm state that `AgentSamples` needs. */
 export interface KnownSwarm {
   readonly self: string;
   readonly runs: { get(run: string): RunRecord | undefined };
@@ -36,12 +36,12 @@ interface Kept {
   readonly buffer: SampleBuffer;
   readonly expiry: NodeJS.Timeout;
   askedAtMs: number;
-  /** True once a command has been told that no page follows. */
+  /** True once a command has received the last page of samples. */
   isClosed: boolean;
 }
 
 export class AgentSamples {
-  /** The exporter of k6's series sets this. It gets the samples of every run. */
+  /** Receives the samples of every run. The exporter that pushes k6's series sets this listener. */
   listener: ((record: RunRecord, batch: SampleBatch) => void) | null = null;
   readonly #network: CallNetwork;
   readonly #swarm: KnownSwarm;
@@ -53,7 +53,7 @@ export class AgentSamples {
     this.#swarm = swarm;
   }
 
-  /** Begins to respond to other agents. */
+  /** Starts serving other agents' requests for samples. */
   serve(): Promise<void> {
     return this.#network.serve(async (request) => {
       const { run, after, isOver } = v.parse(REQUEST, JSON.parse(request.toString()));
@@ -89,7 +89,7 @@ export class AgentSamples {
     }
   }
 
-  /** Waits until the commands have the last samples. Call it when no more are made. */
+  /** Waits until the commands have read the last samples. Call this only after the agent has stopped recording. */
   async drain(): Promise<void> {
     this.#isClosing = true;
     const untilMs = performance.now() + DRAIN_MS;

@@ -1,6 +1,6 @@
 // Exports the metrics that need results from the whole swarm: whether thresholds hold, what subscribers missed, the
-// durations of all requests, the final count and, in large swarms, requests by name. Each run has one reporter for
-// them, which is the first agent in hash order.
+// durations of all requests, the final count and, in large swarms, requests by name. For each run, only one agent
+// exports these metrics. That agent, the reporter, is the first member in hash order.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { durationsOf } from "../../core/summary/metrics.ts";
@@ -15,12 +15,11 @@ import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 /** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
 const REFRESH_MS = 4500;
 /**
- * A gather costs every agent time for each of its series. One that only serves the dashboards therefore waits this long
- * for each series, which limits its cost per second. With the most series that a run can have, a graph's shortest
- * window still holds a gather.
+ * A gather's cost grows with the number of series, so gathers that only feed dashboards are spaced by this much per
+ * series. Even with the maximum number of series, a graph's shortest time window still contains one gather.
  */
 const REFRESH_PER_SERIES_MS = 2.5;
-/** Up to this many agents, a dashboard can afford to add up every agent's series by request. */
+/** Up to this many agents, dashboards can sum the agents' per-request series. Above it, the reporter merges them. */
 export const MERGED_ABOVE_MEMBERS = 10;
 
 export type SwarmResults = Pick<
@@ -48,14 +47,14 @@ interface CachedResults {
   gathered: SwarmResults | null;
   /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
-  /** Each bucket's highest count so far is kept for the same reason. It is null until a later reporter's first gather. */
+  /** The highest count of each bucket so far, so that none decreases. Null until the first gather after a takeover. */
   highest: SketchData | null;
-  /** An earlier reporter has exported what is in `highest` and not here, and a second export would look like a burst. */
+  /** The exported histogram. It omits what a previous reporter exported, because a repeat would look like a burst. */
   durations: SketchData;
 }
 
 interface RunState {
-  /** This stays true when the swarm shrinks, because the dashboards keep reading the run's merged series. */
+  /** True once the swarm has exceeded `MERGED_ABOVE_MEMBERS`. Never reset, as dashboards keep using merged series. */
   isLarge: boolean;
   hadOtherReporter: boolean;
   /** This is null while another agent is the reporter. */
@@ -120,7 +119,7 @@ export class SwarmMetrics {
   #refresh(run: string, cached: CachedResults, needsSteps: boolean, nowMs: number): void {
     cached.atMs = nowMs;
     if (needsSteps) cached.stepsAtMs = nowMs;
-    // Tables from the far future are always recent enough, so the gather is folded.
+    // Passing Infinity claims that our per-step tables are up to date, so the gather is folded (summed over steps).
     this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
       (gathered) => {
         const steps = gathered.tablesAtSeconds === undefined ? gathered.steps : (cached.gathered?.steps ?? {});
@@ -148,7 +147,7 @@ function addDurations(cached: CachedResults, all: SketchData | undefined): void 
   cached.durations = mergeSketch(cached.durations, added);
 }
 
-/** A killed agent's last push differs from what it last told its neighbours, so only this count equals the summary's. */
+/** Exports the summary's request count. Per-agent counters can differ from it if an agent was killed mid-run. */
 function finalReadings(run: string, { requests: { total, failed } }: SwarmResults, startMs: number): Reading[] {
   return [
     { meter: M.finalRequests, labels: [run, "ok"], value: total - failed, startMs },

@@ -1,9 +1,9 @@
-// Turns what kubectl wrote when it failed into one error that names the cause and the remedy.
+// Converts kubectl's error output into one error that names the cause and the remedy.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { commandText, shellWord } from "../command-text.ts";
 
-/** This has what a message needs to say where kubectl was working. */
+/** The namespace and context in which kubectl ran, for use in messages. */
 export interface Place {
   readonly namespace: string;
   /** This is null inside a pod, where kubectl uses the service account. */
@@ -13,9 +13,9 @@ export interface Place {
 const FORBIDDEN = /User "(.*?)" cannot (\w+) resource "([\w/]+)"/;
 export const NOT_LOGGED_IN =
   /You must be logged in|\(Unauthorized\)|: Unauthorized|getting credentials|provide credentials/;
-/** This matches an entry of kubectl's log. One of several lines has its value between `=<` and ` >`. */
+/** Matches one entry of kubectl's log. A multi-line entry has its value between `=<` and ` >`. */
 const LOG_ENTRY = /[EWI]\d{4} \d\d:\d\d:.*(?:\n(?:\t| >).*)*\n?/g;
-/** A plug-in that fails with a stack trace must not flood the terminal. Its last lines say most. */
+/** Only this many final lines of a credential plug-in's output are shown, so a stack trace cannot flood the terminal. */
 const MAX_ADVICE_LINES = 20;
 
 export function placeText({ namespace, context }: Place): string {
@@ -26,7 +26,7 @@ export function kubectlText({ namespace, context }: Place, args: string): string
   return `kubectl ${context === null ? "" : `--context ${shellWord(context)} `}-n ${namespace} ${args}`;
 }
 
-/** The command names the context even if that is the current one, because the user may switch before running it. */
+/** Formats a loadswarm command. It always names the context, because the user may switch contexts before running it. */
 export function loadswarmText({ namespace, context }: Place, command: string, flags = ""): string {
   return commandText(command, { to: `k8s://${namespace}`, context }, flags);
 }
@@ -39,14 +39,14 @@ function linesOf(text: string): string[] {
   return text.split(/\r?\n/).filter((line) => line.trim() !== "");
 }
 
-/** Returns kubectl's own reason. It logs each attempt first, and a plug-in may add advice afterwards. */
+/** Extracts kubectl's error message from stderr, skipping its log of attempts and any credential plug-in's advice. */
 export function reasonIn(stderr: string): string {
   const [lines, own] = [linesOf(stderr), linesOf(withoutLog(stderr))];
   const line = own.findLast((each) => /^(error|Unable to|The connection)/i.test(each)) ?? own.at(-1) ?? lines.at(-1);
   return line?.replace(/^error: /, "").trim() ?? "kubectl gave no reason";
 }
 
-/** Returns the error for a failure that another attempt would not mend, or null for any other. */
+/** Returns an error if kubectl's failure is permanent, or null if a retry might succeed. */
 export function lastingFailure(stderr: string, place: Place): LoadswarmError | null {
   const [, code] = /^cannot start kubectl: (.*)/m.exec(stderr) ?? [];
   if (code !== undefined) {
@@ -62,13 +62,13 @@ export function lastingFailure(stderr: string, place: Place): LoadswarmError | n
   return new LoadswarmError("UNAUTHORIZED", `access to ${placeText(place)} is refused: ${reasonIn(stderr)}`, hint);
 }
 
-/** Returns what a plug-in or its `installHint` told the user. kubectl runs a failing plug-in several times. */
+/** Returns a credential plug-in's output or `installHint`, without the duplicates from kubectl's retries. */
 export function adviceIn(stderr: string): string[] {
   const reason = reasonIn(stderr);
   return [...new Set(linesOf(withoutLog(stderr)))].filter((line) => !line.includes(reason)).slice(-MAX_ADVICE_LINES);
 }
 
-/** `advice` replaces the usual remedy, because logging in does not help if a plug-in is not even installed. */
+/** If given, `advice` replaces the hint to log in again, which is no help if the credential plug-in is not installed. */
 export function notLoggedIn(reason: string, place: Place, advice: readonly string[] = []): LoadswarmError {
   const remedy = advice.length === 0 ? "Log in to the cluster again, until" : `${advice.join("\n")}\nThen check that`;
   const hint = `${remedy} this works: ${kubectlText(place, "get pods")}`;
@@ -82,7 +82,7 @@ function forbidden(user: string, verb: string, resource: string, place: Place): 
     const hint = `Give a token with --token-file FILE or LOADSWARM_TOKEN, or ${ask}`;
     return new LoadswarmError("UNAUTHORIZED", `the agents need a token, and ${message}`, hint);
   }
-  // The API server refuses a namespace that does not exist in the same words.
+  // The API server gives the same error for a namespace that does not exist, so suggest checking the name.
   const first = verb === "list" ? "Check the name of the namespace, or" : "To forward a port to an agent,";
   return new LoadswarmError("UNAUTHORIZED", message, `${first} ${ask}`);
 }

@@ -11,25 +11,25 @@ import { fileURLToPath } from "node:url";
 import type { Io } from "../../common/io.ts";
 
 const TETHER = fileURLToPath(new URL("./tether.ts", import.meta.url));
-/** A forward writes to stderr for as long as it lives, and only the end explains why it failed. */
+/** Only the end of stderr is kept: `kubectl port-forward` writes to it continually, and its error comes last. */
 const MAX_STDERR_CHARS = 16_384;
 
 const running = new Set<KubectlProcess>();
 process.on("exit", () => running.forEach((each) => each.kill()));
 
-/** kubectl reads this as its `--filename`. */
+/** The text that is passed to kubectl through `--filename`. */
 interface Input {
   readonly text: string;
-  /** If a credential plug-in may ask the user, the text must leave stdin to the terminal. */
+  /** True if a credential plug-in may prompt the user. The plug-in then needs stdin, so the text is passed as a file. */
   readonly mayPrompt: boolean;
 }
 
-/** Opens a file that has lost its name before it gets the text. Linux cannot open Node's pipes through /dev/fd. */
+/** Writes the text to an already unlinked temporary file. A Node pipe will not do: Linux cannot open it via /dev/fd. */
 function unnamedFile(text: string): number {
   const path = join(tmpdir(), `loadswarm-${randomUUID()}`);
   const descriptor = openSync(path, "wx+", 0o600);
   unlinkSync(path);
-  // A write at a position leaves the offset at the start, where kubectl on macOS begins to read.
+  // An explicit position leaves the file offset at 0, which matters because kubectl on macOS reads from that offset.
   writeSync(descriptor, text, 0);
   return descriptor;
 }
@@ -42,8 +42,8 @@ export class KubectlProcess {
   readonly #leadsGroup: boolean;
 
   /**
-   * A credential plug-in can always ask the user through stdin if that is a terminal. Only in the foreground can it
-   * also open /dev/tty, and only there does Ctrl-C reach the process.
+   * Starts kubectl. A credential plug-in can always prompt through stdin if stdin is a terminal. With `isForeground`,
+   * the plug-in can also open /dev/tty, and Ctrl-C reaches kubectl.
    */
   constructor(
     args: readonly string[],
@@ -65,7 +65,7 @@ export class KubectlProcess {
     });
     for (const file of files) closeSync(file);
     running.add(this);
-    // A kubectl that fails early reads nothing, and says why on stderr.
+    // Ignore write errors: if kubectl fails before reading its input, it explains why on stderr.
     this.#child.stdin?.on("error", () => {}).end(input?.text);
     this.#child.stdout!.setEncoding("utf8").on("data", onStdout);
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {

@@ -1,17 +1,17 @@
-// Watches a kubectl that has not responded yet: it shows what a credential plug-in writes, and says when to give up.
+// Monitors a kubectl process until it responds: shows the prompts of its credential plug-in, and reports a timeout.
 
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import { withoutLog } from "./failures.ts";
 import type { KubectlProcess } from "./kubectl-process.ts";
 
-/** A plug-in that has written something may be waiting for the user to log in. */
+/** The timeout once a credential plug-in has printed something, because it may be waiting for the user to log in. */
 export const LOGIN_TIMEOUT_MS = 300_000;
-/** Text is shown once kubectl has outlived it by this long. Before that it may be part of an error. */
+/** Text on stderr is shown as a prompt if kubectl still runs this long after it. Otherwise it may be an error. */
 const PROMPT_AFTER_MS = 300;
-/** The user is told why nothing happens after this long. */
+/** After this long without output, a note tells the user what kubectl is waiting for. */
 const NOTE_AFTER_MS = 5000;
-/** These lines come from the API server, so they are no prompt, however slowly kubectl ends after them. */
+/** Matches messages from the API server. These are never login prompts, even if kubectl is slow to exit after them. */
 const OF_THE_SERVER = /^(Warning: |Error from server).*\n?/gm;
 
 export class KubectlWatch {
@@ -20,7 +20,7 @@ export class KubectlWatch {
   readonly #sinceMs = performance.now();
   readonly #timer: NodeJS.Timeout;
 
-  /** `onLate` gets the time that was allowed. `note` is printed if kubectl is slow and has written nothing. */
+  /** On a timeout, `onLate` is called with the time limit. `note` is printed if kubectl is slow and has written nothing. */
   constructor(kubectl: KubectlProcess, io: Io, timeoutMs: number, note: string, onLate: (limitMs: number) => void) {
     let [pending, unsaid] = ["", note];
     this.#timer = setInterval(() => {

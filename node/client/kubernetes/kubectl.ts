@@ -19,9 +19,9 @@ import { KubectlWatch, LOGIN_TIMEOUT_MS } from "./kubectl-watch.ts";
 
 /** kubectl waits for minutes for an API server that is silent. Listing thousands of pods takes far less than this. */
 const READ_TIMEOUT_MS = 30_000;
-/** A forward to a silent node never opens, so this delays the move to the next pod. */
+/** A port forward to an unresponsive node never opens, so the client waits this long before it tries the next pod. */
 const FORWARD_TIMEOUT_MS = 10_000;
-/** A list of 10,000 pods is shorter. */
+/** The limit on kubectl's output, which is enough for a list of 10,000 pods. */
 const MAX_OUTPUT_LENGTH = 256 * 2 ** 20;
 
 export interface Forward {
@@ -36,7 +36,7 @@ interface Kubeconfig {
   readonly clusters?: readonly { name: string; cluster?: { server?: string } }[] | null;
 }
 
-/** kubectl failed for a reason that may pass. */
+/** kubectl failed for a reason that may be temporary. */
 export class KubectlError extends LoadswarmError {
   readonly reason: string;
 
@@ -52,7 +52,7 @@ export class Kubectl {
   readonly #io: Io;
   /** This is the command of the context's credential plug-in, if it has one. */
   readonly #plugIn: string | undefined;
-  /** Every kubectl runs the plug-in again, so each timeout is longer by what the last request without a prompt took. */
+  /** The duration of the last request without a prompt. It is added to timeouts, as each kubectl reruns the plug-in. */
   #plugInMs = 0;
   #hasLoggedIn = false;
   #lastWarning = "";
@@ -91,7 +91,7 @@ export class Kubectl {
     return found;
   }
 
-  /** Runs any other command with `input` as its file, and resolves to its stdout. Throws the same errors as `get`. */
+  /** Runs a kubectl command with `input` as its `--filename`, and returns its stdout. Throws the same errors as `get`. */
   async run(args: readonly string[], input?: string): Promise<string> {
     const output = await this.#output([...this.#placeFlags(), ...args], input);
     this.#hasLoggedIn = true;
@@ -130,13 +130,13 @@ export class Kubectl {
 
   #failure(stderr: string, shown: string): LoadswarmError {
     const reason = reasonIn(stderr);
-    // A plug-in that has worked before may only have lost the network for a moment.
+    // A login error is final only before the first success. Later, it may be a brief network failure.
     if (!this.#hasLoggedIn && NOT_LOGGED_IN.test(stderr)) return notLoggedIn(reason, this.place, adviceIn(stderr));
     if (NOT_LOGGED_IN.test(stderr)) this.#warn(adviceIn(stderr).join("\n"), shown);
     return lastingFailure(stderr, this.place) ?? new KubectlError(reason, this.place);
   }
 
-  /** Shows what a plug-in wrote, unless the user has just seen it. */
+  /** Prints a credential plug-in's output, unless the user has just seen the same text. */
   #warn(text: string, shown: string): void {
     const rest = text.trim() === this.#lastWarning ? "" : text.replace(shown.trim(), "").trim();
     this.#lastWarning = text.trim();
@@ -148,7 +148,7 @@ export class Kubectl {
     try {
       return JSON.parse(stdout) as T;
     } catch {
-      // The parser's message quotes the text, which may be a Secret.
+      // Discard the parser's error, because it quotes the output, which may contain a Secret.
       throw new KubectlError("its output is not JSON", this.place);
     }
   }
@@ -167,9 +167,9 @@ export class Kubectl {
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     };
     const file = input === undefined ? undefined : { text: input, mayPrompt: this.#plugIn !== undefined };
-    // Later, Ctrl-C stops a run, and must not end the search for an agent that can do that.
+    // Run in the background once logged in: Ctrl-C stops a run, and must not kill the search for an agent to do so.
     const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, file);
-    // A plug-in may wait in silence, for a browser or for a touch of a hardware key.
+    // A credential plug-in may wait without any output, for a browser login or a touch of a hardware key.
     const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;
     using watch = new KubectlWatch(
       kubectl,
@@ -188,7 +188,7 @@ export class Kubectl {
   }
 }
 
-/** Checks the context here, because without a cluster kubectl would try localhost:8080 and complain about that. */
+/** Returns the context to use. It is validated here, as kubectl would try localhost:8080 and give a misleading error. */
 function contextIn(config: Kubeconfig, wanted: string | null, env: Io["env"], flag: string): string | null {
   const contexts = config.contexts ?? [];
   if (contexts.length === 0) {

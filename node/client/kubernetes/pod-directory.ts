@@ -19,9 +19,9 @@ import {
   type Workload,
 } from "./pods.ts";
 
-/** One round tries this many pods. Each silent one takes seconds, and the next round begins with those not yet tried. */
+/** A round of attempts tries this many pods, as each unresponsive pod costs seconds. Untried pods go first next time. */
 const MAX_LISTED = 4;
-/** If the Secret has a token of this name, that one is used, so that the audit log does not name somebody else. */
+/** The Secret's token with this name is preferred, so that the audit log does not attribute actions to another user. */
 const TOKEN_NAME = "kubernetes";
 
 /** `address` is `k8s://NAMESPACE` or `k8s://NAMESPACE/NAME`. With a `token`, no Secret is read. */
@@ -39,10 +39,10 @@ class PodDirectory implements Directory {
   readonly #kubectl: Kubectl;
   readonly #wanted: string | null;
   readonly #token: string | null;
-  /** These are all pods that have been listed, by the name that messages use. */
+  /** All pods listed so far, keyed by `pod/NAME`. */
   readonly #pods = new Map<string, AgentPod>();
   readonly #routes = new Map<string, Promise<Endpoint>>();
-  /** Kubernetes calls a pod ready for most of a minute after its node fell silent, so the failures are remembered. */
+  /** When each pod last failed. Kubernetes reports a pod as ready for most of a minute after its node goes down. */
   readonly #failedAtMs = new Map<string, number>();
   #swarm: string | null = null;
   #listing: Promise<readonly string[]> | null = null;
@@ -84,13 +84,13 @@ class PodDirectory implements Directory {
     if (own.length === 0) throw noAgent(await this.#workloads(), place);
     if (ready.size === 0) throw noReadyAgent(own, place);
     for (const [name, pod] of ready) this.#pods.set(name, pod);
-    // The pod that the user named comes first, because agents that are cut off from each other respond differently.
+    // Try the pod that the user named first, because agents on different sides of a partition give different responses.
     const isNamed = (name: string): boolean => name === `pod/${this.#wanted}` && !this.#failedAtMs.has(name);
     const inOrder = this.#inOrder([...ready.keys()]);
     return [...inOrder.filter(isNamed), ...inOrder.filter((name) => !isNamed(name))].slice(0, MAX_LISTED);
   }
 
-  /** Nodes that have failed come last. Otherwise each node has a turn, oldest pod first, since a new one may not have joined. */
+  /** Sorts pods by alternating between nodes, failed nodes last. Older pods go first, as a new one may not have joined. */
   #inOrder(names: readonly string[]): string[] {
     const podOf = (name: string): AgentPod => this.#pods.get(name)!;
     const nodeFailedAtMs = new Map<string, number>();
@@ -106,7 +106,7 @@ class PodDirectory implements Directory {
       .map(({ name }) => name);
   }
 
-  /** A namespace that does not exist has no pods either. Few users may read namespaces, so a refusal says nothing. */
+  /** Throws if the namespace does not exist. Permission errors are ignored, because few users may read namespaces. */
   async #checkNamespace(): Promise<void> {
     const { place } = this.#kubectl;
     const error = await this.#kubectl.get("namespace", place.namespace).catch((failure: unknown) => failure);
@@ -116,7 +116,7 @@ class PodDirectory implements Directory {
     throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
   }
 
-  /** A user who may only run tests cannot list these. */
+  /** Lists the agents' DaemonSets and Deployments. Returns none on an error, as some users may only run tests. */
   async #workloads(): Promise<readonly Workload[]> {
     const found = this.#kubectl.get<{ items: Workload[] }>(
       "daemonsets.apps,deployments.apps",
@@ -130,7 +130,7 @@ class PodDirectory implements Directory {
     return { name, hint: `Check the pod and its node: ${look}` };
   }
 
-  /** `onClose` is called when the route has failed or was given up. */
+  /** Forwards a local port to the pod. `onClose` is called when the port forward has failed or was closed. */
   async #connect(name: string, pod: AgentPod, onClose: () => void): Promise<Endpoint> {
     const token = this.#token ?? (await this.#tokenOf(pod));
     const forwards: Forward[] = [];
@@ -144,13 +144,13 @@ class PodDirectory implements Directory {
       const opened = await this.#kubectl.forward(pod.name, pod.apiPort);
       forwards.push(opened);
       if (isClosed) opened.process.kill();
-      // Another program may take the port from now on, and must not receive the token.
+      // Stop using the port when kubectl exits, because another program could take the port and receive the token.
       void opened.process.ended.then(onEnd);
       return opened.port;
     };
     try {
       const first = await withScheme({ ...this.#described(name, pod), token }, await forward(close));
-      // All connections of one forward share one stream to the API server, in which a probe would wait for an upload.
+      // Liveness probes use a second port forward. Connections of one forward share a stream, so an upload blocks them.
       const second = new Map<string, Promise<Endpoint>>();
       const secondRoute = () =>
         reusing(second, name, async (forget) => {
@@ -167,7 +167,7 @@ class PodDirectory implements Directory {
     }
   }
 
-  /** The Secret is read for each new route, because its tokens may have been replaced during a long run. */
+  /** Reads the API token from its Secret. It is not cached, because tokens may be replaced during a long run. */
   async #tokenOf({ tokenSecret }: AgentPod): Promise<string | null> {
     if (tokenSecret === null) return null;
     const [{ chooseToken }, { data }] = await Promise.all([
@@ -187,7 +187,7 @@ class PodDirectory implements Directory {
   }
 }
 
-/** Opens a route unless `routes` has it. `forget` removes that very route, and returns false if it is already gone. */
+/** Returns the entry in `routes`, or opens one. `forget` removes the new entry, and returns false if it is already gone. */
 function reusing(
   routes: Map<string, Promise<Endpoint>>,
   name: string,
@@ -198,7 +198,7 @@ function reusing(
   return route;
 }
 
-/** Finds out whether the agent serves TLS, which only its ConfigMap would tell. @throws SilenceError */
+/** Detects whether the agent serves HTTP or HTTPS by trying both, as the pod's spec does not say. @throws SilenceError */
 async function withScheme(agent: Omit<Endpoint, "origin">, port: number): Promise<Endpoint> {
   const probe = { method: "GET", path: "/livez" };
   const plain = { ...agent, origin: `http://127.0.0.1:${port}` };
@@ -207,7 +207,7 @@ async function withScheme(agent: Omit<Endpoint, "origin">, port: number): Promis
     return plain;
   } catch (error) {
     if (((error as Error).cause as Error).name === "TimeoutError") throw error;
-    // No certificate names 127.0.0.1. The API server, whose certificate kubectl has checked, vouches for the pod.
+    // Skip verification, since no certificate names 127.0.0.1. kubectl has verified the API server that connects us.
     const { Agent } = await import("undici");
     const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: false } });
     const secure = { ...agent, origin: `https://127.0.0.1:${port}`, dispatcher };

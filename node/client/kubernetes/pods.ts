@@ -7,7 +7,7 @@ import { kubectlText, loadswarmText, type Place, placeText } from "./failures.ts
 export const AGENT_SELECTOR = "loadswarm.io/agent=true";
 const DEFAULT_API_PORT = 7480;
 
-/** This is the part of a Pod object that matters here. */
+/** The fields of a Kubernetes Pod that this module reads. */
 export interface PodObject {
   readonly metadata: {
     readonly name: string;
@@ -28,7 +28,7 @@ export interface PodObject {
   };
 }
 
-/** This is the part of a DaemonSet or Deployment that matters here. */
+/** The fields of a DaemonSet or Deployment that this module reads. */
 export interface Workload {
   readonly kind: string;
   readonly metadata: { readonly name: string };
@@ -41,11 +41,11 @@ export interface Workload {
 
 export interface AgentPod {
   readonly name: string;
-  /** This is the name of its DaemonSet or Deployment, or else its own. */
+  /** The name of the pod's DaemonSet or Deployment, or the pod's name if it has neither. */
   readonly workload: string;
   readonly node: string;
   readonly createdAt: string;
-  /** Agents form one swarm if they look for each other under the same name and have the same key. */
+  /** Identifies the pod's swarm. Agents form one swarm if they have the same join DNS name and swarm key. */
   readonly swarm: string;
   /** This is null if the pod is ready. */
   readonly whyNotReady: string | null;
@@ -80,8 +80,8 @@ function whyNotReady({ metadata, status = {} }: PodObject): string | null {
 }
 
 /**
- * Returns the swarm that has the workload or the pod `wanted`, or the only swarm. It is null if no agent is ready.
- * @throws LoadswarmError USAGE
+ * Returns the swarm of the workload or pod named `wanted`. Without `wanted`, returns the only swarm, or null if no
+ * agent is ready. @throws LoadswarmError USAGE
  */
 export function chooseSwarm(pods: readonly AgentPod[], wanted: string | null, place: Place): string | null {
   const named = pods.filter(({ name, workload }) => wanted === null || wanted === name || wanted === workload);

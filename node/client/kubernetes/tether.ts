@@ -1,12 +1,12 @@
 // Runs kubectl with this program's arguments, and kills it when the IPC channel to the parent closes.
 //
-// A command that is killed cannot clean up, and `kubectl port-forward` would run for ever. The channel closes however
-// the command ends.
+// If the loadswarm command is killed, it cannot clean up, and `kubectl port-forward` would run for ever. The channel
+// closes no matter how the command ends.
 
 import { spawn, type StdioOptions } from "node:child_process";
 
 const args = process.argv.slice(2);
-// Descriptor 3 is the IPC channel, and 4 may hold the objects to send.
+// File descriptor 3 is the IPC channel. Descriptor 4, if used, is the file of Kubernetes objects for kubectl.
 const stdio: StdioOptions = args.includes("--filename=/dev/fd/4") ? [0, 1, 2, "ignore", 4] : "inherit";
 const kubectl = spawn("kubectl", args, { stdio, windowsHide: true });
 
@@ -17,7 +17,7 @@ function end(code: number): void {
 
 function abandon(): void {
   try {
-    // If this process leads a group, the group also has what kubectl started, such as an authentication plug-in.
+    // Kill the process group, if this process leads one, to also end kubectl's children, such as a credential plug-in.
     process.kill(-process.pid, "SIGKILL");
   } finally {
     end(1);

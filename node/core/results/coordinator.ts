@@ -59,9 +59,9 @@ export interface Gather extends Retries {
   readonly wanted: Bitset;
   readonly askedAtMs: number;
   readonly deadlineMs: number;
-  /** Every timeout is longer by this much, because large results travel in slices or members are short of CPU. */
+  /** Extra time added to every timeout, for large results that are sent in slices or for members short of CPU. */
   readonly extraMs: number;
-  /** Returns false while missing members must not be dialled. */
+  /** Returns whether this agent may open new connections to the members that have not responded. */
   readonly mayDial: (nowMs: number) => boolean;
   /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
   retryFromMs: number;
@@ -177,7 +177,7 @@ export class Coordinator {
     return next;
   }
 
-  /** Returns the earliest time at which missing members are retried. It moves back while responses keep arriving. */
+  /** Returns the earliest time at which missing members are retried. Each response that arrives postpones it. */
   #retryAtMs({ pendingQuery, retryFromMs }: Gather): number {
     return pendingQuery.open === 0
       ? LONG_AGO
@@ -189,7 +189,7 @@ export class Coordinator {
     return roundTrips * this.#roundTripMs();
   }
 
-  /** Returns the members that are considered lost. They are not queried; their replicas respond for them. */
+  /** Returns the members that are considered lost. They are not queried; the peers that hold their reports respond. */
   #lost(): Bitset {
     const { agreement } = this.#membership;
     const lost = emptyBitset(agreement.view.size);

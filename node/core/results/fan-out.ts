@@ -7,7 +7,7 @@ import { copyOf, emptyBitset, has, insert, isEmpty, listed, positionsOf, remove 
 import type { PendingQuery, PendingQueries } from "./pending-queries.ts";
 import { ranges, routes } from "./routes.ts";
 
-/** A query scope without the lineage and view that it refers to. */
+/** A query's `Scope` without its `lineage` and `view` fields. */
 export type QueryTargets = Omit<Scope, "lineage" | "view">;
 
 export class FanOut {
@@ -22,8 +22,8 @@ export class FanOut {
   }
 
   /**
-   * Splits the members to be queried among this agent's linked peers. A neighbour without a link is marked as failed at
-   * once, because this agent should have a link to it and is best placed to know that it is unreachable.
+   * Splits the members to be queried among this agent's linked peers. A neighbour that has no link is marked as failed
+   * at once: neighbours are normally linked, so a missing link is the best sign that it is unreachable.
    */
   overLinks(pendingQuery: PendingQuery, lineage: LineageId, asked: QueryTargets, nowMs: number): void {
     const { view, collected } = pendingQuery;

@@ -22,8 +22,8 @@ import {
 import type { OwnReport } from "./reports.ts";
 
 /**
- * The maximum number of parts that are kept separate, since each holds a time series. Further parts are summed at once
- * and can no longer be replaced by larger ones.
+ * The maximum number of partial results that are stored unsummed, since each holds a time series. Any further ones are
+ * summed at once, so a result that covers more members can no longer replace them.
  */
 export const MAX_APART = 128;
 
@@ -40,7 +40,7 @@ export class PartialAggregate implements Part {
   readonly #size: number;
   /** The parts that are included in the member sets but not yet in the sums. Null while parts are summed on arrival. */
   #apart: Part[] | null = null;
-  /** The members whose part was replaced by a larger part that lacks them. They count as missing again. */
+  /** Members whose results were discarded for an overlapping part that does not cover them. They are missing again. */
   readonly #displaced: Bitset;
   /** The members whose results are in the sums. */
   readonly #summed: Bitset;
@@ -57,10 +57,10 @@ export class PartialAggregate implements Part {
   }
 
   /**
-   * Keeps later parts separate, because members are about to be queried a second time. A sum cannot be split, so if two
-   * parts share a member, one must be discarded. From now on that is the smaller part instead of the later one;
-   * otherwise one member's second response could displace a late part of a hundred members. The sums are incomplete
-   * until `settle` is called.
+   * Stops summing parts on arrival, because some members are about to be queried again. If two parts contain the same
+   * member, one part must be discarded, as a sum cannot be split. Keeping them separate lets us discard the smaller
+   * part rather than the later one, so one member's second response cannot displace a late part with a hundred members.
+   * The sums are incomplete until `settle` is called.
    */
   keepApart(): void {
     this.#apart ??= [];
@@ -108,8 +108,8 @@ export class PartialAggregate implements Part {
   }
 
   /**
-   * Removes the parts that overlap `members`, provided that they are all still separate and together cover fewer
-   * members. Returns true if they were removed.
+   * Removes the parts that overlap `members`, provided that none is summed yet and that together they cover fewer
+   * members than `members` does. Returns true if the parts were removed.
    */
   #displaceFor(members: Bitset): boolean {
     if (this.#apart === null) return false;

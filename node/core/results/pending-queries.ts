@@ -44,12 +44,12 @@ export class PendingQuery {
     const held = this.held.get(member);
     if (run !== this.params.run || sequence <= (held?.snapshot.sequence ?? 0)) return;
     if (held === undefined || report.since <= held.since) return void this.held.set(member, report);
-    // This responds to a retry, so it lacks the points that the held report has.
+    // The new report is a delta from a retry, so merge its points with those of the stored report.
     const points = new Map([...held.snapshot.points, ...report.snapshot.points].map((point) => [point.index, point]));
     this.held.set(member, { since: held.since, snapshot: { ...report.snapshot, points: [...points.values()] } });
   }
 
-  /** Returns the reports that need not be sent. A retry adds those that arrived with series, as they may be large. */
+  /** Lists the reports that peers need not send: those stored earlier, and those that this query received with series. */
   have(): Query["have"] {
     const arrived = [...this.held.values()].filter(hasAllSeries).map(({ snapshot }) => snapshot);
     if (arrived.length === 0) return this.params.have;
@@ -138,8 +138,7 @@ export class PendingQueries {
     assert(pendingQuery.open > 0, "each request of a query is closed once");
     pendingQuery.open--;
     const position = pendingQuery.view.positionOf(to);
-    // A member also counts as failed if its response lacks its own results, which happens when it does not know the
-    // view.
+    // The recipient has also failed if its response lacks its own results, as happens when it does not know the view.
     if (position >= 0 && (!hasResponded || has(left, position))) insert(pendingQuery.collected.failed, position);
   }
 }

@@ -11,15 +11,15 @@ import type { Reports } from "./reports.ts";
 import { reportBytes } from "./size.ts";
 import type { Transfers } from "./transfers.ts";
 
-/** A budget is the number of bytes that could be replicated at a time. A large report leaves it negative. */
+/** The bytes that may still be replicated, as of `atMs`. Sending a large report makes `bytes` negative. */
 interface Budget {
   bytes: number;
   readonly atMs: number;
 }
 
 /**
- * A report goes to this many of the replicas, which take turns. Decoding reports is much of an agent's work in a run.
- * With one, an agent that crashes together with any one neighbour could lose another second of its results.
+ * Each report goes to only this many of the replicas, in rotation, because decoding reports is expensive. With a value
+ * of 1, an agent that crashed together with a neighbour could lose one more second of its results.
  */
 const REPLICAS_PER_REPORT = 2;
 
@@ -33,7 +33,7 @@ export class Replication {
   readonly #transfers: Transfers;
   readonly #reports: Reports;
   readonly #isKnown: (run: RunId) => boolean;
-  /** The sequence of the last report of this agent that was sent to each linked peer, by peer and then by run. */
+  /** The sequence number of the last own report that this agent sent, keyed by linked peer and then by run. */
   readonly #replicated = new Map<MemberId, Map<RunId, number>>();
   readonly #budgets = new Map<RunId, Budget>();
   /**
@@ -60,9 +60,9 @@ export class Replication {
   }
 
   /**
-   * Sends this agent's newest report on a run to a few replicas, as far as the budget allows, beginning with the one that is
-   * furthest behind. A gather takes the newest replica, so taking turns loses less than updating all of them rarely. A
-   * final report is never delayed.
+   * Sends this agent's newest report on a run to a few replicas, within the byte budget, starting with the replica that
+   * is furthest behind. A gather uses the newest copy, so rotating loses less data than updating all replicas less
+   * often. A final report is never delayed.
    */
   replicate(run: RunId): void {
     const own = this.#reports.after(run, this.#self, 0);
@@ -86,7 +86,7 @@ export class Replication {
       budget.bytes -= shared.sizeBytes;
       deltas.set(peer, shared.frame);
     }
-    // The frames go out in the replicas' own order, so that the budget changes nothing while it suffices.
+    // Send in the original order of `replicas`, so that the sorting above matters only when some replicas are skipped.
     for (const peer of replicas) {
       const delta = deltas.get(peer);
       if (delta === undefined) continue;
@@ -96,9 +96,7 @@ export class Replication {
     }
   }
 
-  /**
-   * Once this agent has a share again, replicates the reports that no replica holds, such as those from a partition.
-   */
+  /** Replicates the reports that no replica holds, as after a partition. Does nothing until this agent has a share. */
   replicateMissing(): void {
     if (!this.#hasShare()) return;
     if (this.#sentWithoutShare) this.#replicated.clear();
@@ -132,9 +130,9 @@ export class Replication {
 
   /**
    * Stores reports that a peer replicates to this agent. Reports on unknown runs are not kept, because they could not
-   * be queried. Both the sender and the report's author must have been members. As an exception, a peer may keep
-   * updating its own report: this agent may have left that lineage after its last run ended, and the peer may be about
-   * to exit.
+   * be queried. Both the sender and the report's author must have been members. However, a peer may always update its
+   * own stored report, because this agent may have left the peer's lineage since the run ended, and the peer may soon
+   * exit.
    */
   take(reports: readonly Report[], from: MemberId): void {
     const { agreement, members } = this.#membership;
@@ -171,7 +169,7 @@ export class Replication {
     this.#budgets.delete(run);
   }
 
-  /** Returns a run's budget, which saves up for at most one second. */
+  /** Refills and returns a run's replication budget, which is capped at one second's worth of bytes. */
   #budgetAt(run: RunId, atMs: number): Budget {
     const last = this.#budgets.get(run) ?? { bytes: MAX_REPLICATED_BYTES_PER_SECOND, atMs };
     const earnedBytes = (Math.abs(atMs - last.atMs) * MAX_REPLICATED_BYTES_PER_SECOND) / 1000;
@@ -186,7 +184,7 @@ export class Replication {
 
   #miss(run: RunId, from: MemberId): void {
     const peers = this.#missed.get(run) ?? new Set();
-    // A miss that is not recorded here is repaired later, when the peer's next report reveals the gap.
+    // Skipping this is safe: the peer's next report reveals the gap, and the missed reports are requested then.
     if (!this.#out.links.has(from) || (peers.size === 0 && this.#missed.size >= MAX_ACTIVE_RUNS)) {
       this.#out.dropped.reports++;
       return;
@@ -194,9 +192,7 @@ export class Replication {
     this.#missed.set(run, peers.add(from));
   }
 
-  /**
-   * Sends a query without a scope, which requests everything that the peer has reported since the sequence held here.
-   */
+  /** Asks a peer for all its reports that are newer than the stored ones. The query has no scope, so it is not forwarded. */
   #askForAll(run: RunId, peer: MemberId): void {
     if (!this.#out.links.has(peer)) return;
     const have = this.#reports

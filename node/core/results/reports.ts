@@ -17,11 +17,11 @@ import { SeriesChanges } from "./series-changes.ts";
 import { NO_SERIES } from "./series.ts";
 
 interface Held {
-  /** The series and points of this snapshot are in the fields below instead. */
+  /** The newest snapshot without its series and points, which are stored in `series` and `points`. */
   latest: Snapshot;
   readonly series: SeriesChanges;
   readonly folding: Folding;
-  /** Maps each series interval to its newest value and to the sequence and swarm time of the report that carried it. */
+  /** The newest point of each time interval, with the sequence number and swarm time of the report that carried it. */
   readonly points: Map<number, { readonly point: Point; readonly sequence: number; readonly atMs: number }>;
 }
 
@@ -58,7 +58,7 @@ export class Reports {
     if (snapshot.sequence <= known || since > known) return false;
     const series = held?.series ?? new SeriesChanges();
     const { series: reported = [], ...totals } = snapshot.totals;
-    // A report has no series if none changed.
+    // A report without any series also counts as a delta: it means that no series changed.
     const isDelta = !hasAllSeries(report);
     if (isDelta && series.count + reported.length > MAX_HELD_SERIES) return false;
     if (isDelta) series.addDelta(reported);
@@ -93,7 +93,7 @@ export class Reports {
   }
 
   /**
-   * Returns a report like `after`, but with only the series that changed. Only its author may send such a report,
+   * Returns a report like `after`, but with only the series that changed. Only the report's author may call this,
    * because a replica has not seen every report, and so does not know every series that the receiver may hold.
    */
   changesAfter(run: RunId, self: MemberId, since: number): Report | null {
@@ -107,7 +107,7 @@ export class Reports {
   }
 
   /**
-   * Returns a member's totals, its series from `fromPoint` on, and whether an earlier point has changed since
+   * Returns a member's totals, its time series from `fromPoint` on, and whether an earlier point has changed since
    * `sinceMs`. Returns null if no report of the member is stored.
    */
   own(run: RunId, member: MemberId, { fromPoint, sinceMs, fromSecond = 0, isFolded }: Wanted): OwnReport | null {
@@ -129,7 +129,7 @@ export class Reports {
     return { totals, points, isStale, isDone: done, atMs };
   }
 
-  /** Returns how many series of a member's report a folded gather sums up. */
+  /** Returns how many of a member's series a folded gather would merge, rather than send one by one. */
   foldableCount(run: RunId, member: MemberId): number {
     const held = this.#runs.get(run)?.get(member);
     held?.folding.of(held.series.all);
@@ -171,13 +171,13 @@ function latestOf({ latest, series: { all }, folding }: Held, isFolded = false):
   return { ...latest, totals: { ...latest.totals, ...nonEmpty({ series: isFolded ? folding.of(all) : all }) } };
 }
 
-/** Continues the recent seconds that are held with those of a later report. */
+/** Appends a later report's per-second intervals to the stored ones, and keeps the last `RECENT_SECONDS`. */
 function joined(held: readonly Interval[], later: readonly Interval[]): readonly Interval[] {
   const earlier = held.filter(({ index }) => index < (later[0]?.index ?? Infinity));
   return [...earlier, ...later.map(packedPoint)].slice(-RECENT_SECONDS);
 }
 
-/** There is a report every second, and a stall may add a few seconds at once. The receiver has the earlier ones. */
+/** Drops the per-second intervals that the receiver has. Keeps one per report since `since`, plus 3 in case of a stall. */
 function withNewSeconds(report: Report): Report {
   const { since, snapshot } = report;
   const recent = snapshot.totals.recent?.slice(since - snapshot.sequence - 3);

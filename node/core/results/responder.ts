@@ -1,5 +1,5 @@
-// Responds to result queries from peers. A response holds this agent's own results, those of the members that are
-// queried through it, and its replicas of members that do not respond.
+// Responds to result queries from peers. A response holds this agent's own results, the results of the members to which
+// it forwards the query, and its stored copies of the reports of members that do not respond.
 
 import type { Query, Report, Scope } from "../frame.ts";
 import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";

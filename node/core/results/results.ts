@@ -40,9 +40,9 @@ export class Results {
   readonly #series = new Series();
   readonly #replication: Replication;
   readonly #transfers: Transfers;
-  /** This holds the size of the series that each run's last gather collected, and the time at which it ended. */
+  /** For each run, the size of the series that its last gather collected, and the time at which that gather ended. */
   readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
-  /** This holds the size of each run's last gather that was not folded, and how many of its series could have been. */
+  /** For each run, the size of the last unfolded gather, and how many of its series folding would have merged. */
   readonly #whole = new Map<RunId, { readonly sizeBytes: number; readonly foldable: number }>();
 
   /**
@@ -99,9 +99,9 @@ export class Results {
     this.#replication.replicateAll();
   }
 
-  /** Processes the reports, query and query response of a frame, whose runs must already have been applied. */
+  /** Processes a frame's reports, query and query response. The caller must have applied `frame.runs` first. */
   hear(from: MemberId, frame: Frame, nowMs: number): Heard {
-    // Slices take memory until their list is complete, so only those of known members are kept.
+    // Ignore slices from unknown senders, because slices stay in memory until the last one arrives.
     if (frame.seriesSlice !== undefined && this.#membership.members.get(from) === undefined) return "needsWork";
     const whole = this.#transfers.join(from, frame);
     if (whole === null) return "needsWork";
@@ -143,8 +143,8 @@ export class Results {
   }
 
   /**
-   * Queries all members for a run's results, or joins a gather of that run that is already in progress. The gather is
-   * folded if it is the core's own, which has no time series, or if the client's tables from `tablesAtMs` will do.
+   * Queries all members for a run's results, or joins a gather of that run that is in progress. Similar series are
+   * merged (folded) if `withSeries` is false, or if the client's tables from `tablesAtMs` are still recent enough.
    */
   gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
     const id = run.spec.id;
@@ -157,8 +157,8 @@ export class Results {
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
     const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
     const extraMs = Math.max(slowerMs, this.#extraMs(run, isFolded, nowMs));
-    // A retry dials dozens of members, whose handshakes would swamp an agent that is short of CPU. A live summary can
-    // do without some members.
+    // Do not dial for a live summary while short of CPU. A retry dials dozens of members, whose handshakes would
+    // overload this agent, and a live summary can do without some members.
     const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
     const params = { run: id, have, ...series, ...(isFolded && { isFolded }) };
     const gather = this.#coordinator.open(params, { withSeries, extraMs, mayDial }, nowMs);
@@ -171,7 +171,7 @@ export class Results {
     return count > MAX_UNFOLDED && nowMs < (control.startAtMs ?? nowMs) + tablesAtMs + count * TABLES_PER_SERIES_MS;
   }
 
-  /** Returns the time that a gather is given for the transfer of its results, judging by what is known of their size. */
+  /** Returns the extra time that a gather gets for transferring its results, based on their estimated size. */
   #extraMs({ spec: { id, plan }, control }: RunRecord, isFolded: boolean, nowMs: number): number {
     if (control.startAtMs === null || nowMs < control.startAtMs) return 0;
     const sizeBytes = Math.max(
@@ -207,8 +207,8 @@ export class Results {
   }
 
   /**
-   * Builds the summary from a finished gather. Returns null, and restarts the gather, if the cached series is out of
-   * date, or if a phase has ended meanwhile and the responses may lack its results.
+   * Builds the summary from a finished gather. Returns null, and restarts the gather, if the cached time series is out
+   * of date, or if setup or teardown ended during the gather, so that the responses may lack its results.
    */
   summary(gather: Gather, run: RunRecord, nowMs: number): Summary | null {
     const { pendingQuery, wanted, withSeries, askedAtMs } = gather;
@@ -228,7 +228,7 @@ export class Results {
       this.#coordinator.again(gather, { ...params, fromPoint: 0, sinceMs: 0, fromSecond: 0 }, nowMs);
       return null;
     }
-    // A series that lacks some members would not match the next response, and all members would be queried twice.
+    // Do not cache a time series that lacks some members. The next gather would not match it and would have to restart.
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
     const { atMs } = collected;
     const totals = { ...collected.totals, ...nonEmpty({ recent: all.recent }) };
@@ -237,7 +237,7 @@ export class Results {
       this.#gathered.set(run.spec.id, { sizeBytes, atMs: nowMs });
       if (!params.isFolded) this.#whole.set(run.spec.id, { sizeBytes, foldable });
     }
-    // With a quorum, a view removes a member that has died, so one that did not respond is only slow.
+    // With a quorum, dead members are removed from the view, so a member that did not respond is only slow.
     const living = this.hasQuorum(gather) ? new Set(view.ids) : idsOf(collected.heard).add(this.#self);
     const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs, living };
     const single = this.#reports.of(run.spec.id, reported, params.isFolded);

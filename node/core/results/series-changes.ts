@@ -6,11 +6,11 @@ import { isSameSketch, type SketchData } from "../../metrics/sketch.ts";
 
 export class SeriesChanges {
   #all: readonly Series[] = [];
-  /** This holds the sequence of the complete report that last changed each series. Only their author needs it. */
+  /** For each series, the sequence number of the last complete report that changed it. Used only for own reports. */
   #changedIn: readonly number[] = [];
-  /** This is the sequence of the last report in which a series had vanished, as one does when it is evicted. */
+  /** The sequence number of the last report that dropped a series, for example because the series was evicted. */
   #removedIn = 0;
-  /** A replica is read only if its author has died, so the series of deltas wait here until they outnumber the rest. */
+  /** Series from deltas, merged into `#all` only when read or when they outnumber it. Replicas are rarely read. */
   #waiting: Series[] = [];
 
   get all(): readonly Series[] {
@@ -18,7 +18,7 @@ export class SeriesChanges {
     return this.#all;
   }
 
-  /** A series that is waiting may count twice. */
+  /** An upper bound on the number of series, because a series in `#waiting` may also be in `#all`. */
   get count(): number {
     return this.#all.length + this.#waiting.length;
   }
@@ -28,7 +28,7 @@ export class SeriesChanges {
     if (this.#waiting.length > this.#all.length) this.#addWaiting();
   }
 
-  /** Applies a complete report. It does not read the series that are the same objects as in the last one. */
+  /** Applies a complete report. Series that are the same objects as in the previous report are not compared. */
   replace(reported: readonly Series[], sequence: number): void {
     const before = this.all;
     const changedIn = new Array<number>(reported.length);
@@ -50,12 +50,12 @@ export class SeriesChanges {
     this.#changedIn = changedIn;
   }
 
-  /** Returns the series that changed after a report, or null if one has vanished since, which no delta can say. */
+  /** Returns the series changed since report `sequence`, or null if a series was removed, which a delta cannot express. */
   after(sequence: number): readonly Series[] | null {
     return sequence < this.#removedIn ? null : this.all.filter((_, i) => this.#changedIn[i]! > sequence);
   }
 
-  /** The sort is stable, so the last version of each series is the newest. */
+  /** Merges `#waiting` into `#all`. The sort is stable, so the last version of each series is the newest. */
   #addWaiting(): void {
     const later = this.#waiting.sort(compareSeries);
     const newest = later.filter((series, i) => i + 1 === later.length || compareSeries(series, later[i + 1]!) !== 0);
@@ -64,7 +64,7 @@ export class SeriesChanges {
   }
 }
 
-/** Compares two values of one type, whose fields are numbers, texts and sketches unless it has traces. */
+/** Compares two values of the same type. Except for traces, every field is a number, a string or a sketch. */
 function isSameValue(a: SeriesValue, b: SeriesValue): boolean {
   if (a === b) return true;
   if (a.type === "traces") return JSON.stringify(a) === JSON.stringify(b);

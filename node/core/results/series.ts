@@ -18,7 +18,7 @@ interface Kept {
   /** The sorted, comma-separated ids of the members whose results are in the cached intervals. */
   readonly members: string;
   readonly intervals: readonly Interval[];
-  /** The recent seconds of a long run are cached before this one. They would be most of each response. */
+  /** A long run's per-second intervals before this index are cached, or they would make up most of each response. */
   readonly fromSecond: number;
   readonly recent: readonly Interval[];
 }

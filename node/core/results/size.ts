@@ -6,7 +6,7 @@ import type { Snapshot } from "../../metrics/results.ts";
 import type { Series, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 
-/** These are the sizes of the fields that a report, a series, a tag and a sketch always have. */
+/** The fixed overhead, in bytes, of a report, a series, a tag and a sketch. */
 const REPORT_BYTES = 200;
 const SERIES_BYTES = 32;
 const TAG_BYTES = 4;
@@ -29,7 +29,7 @@ export function listBytes(list: readonly Series[]): number {
   return bytes;
 }
 
-/** Returns what a series adds to a list whose string table is `table`, and adds its texts to that table. */
+/** Returns the bytes that a series adds to a list with the string table `table`, and adds its strings to `table`. */
 export function seriesBytes({ metric, tags, value }: Series, table: Set<string>): number {
   let bytes = SERIES_BYTES + textBytes(metric, table) + valueBytes(value, table);
   for (const tag of tags) bytes += TAG_BYTES + textBytes(tag.name, table) + textBytes(tag.value, table);
@@ -63,7 +63,7 @@ function textBytes(text: string, table: Set<string>): number {
   return 3 + text.length * (/^[ -~]*$/.test(text) ? 1 : 3);
 }
 
-/** Returns the size of a series' sketch, which spends no byte on the distance between adjacent buckets. */
+/** Returns the size of a sketch in the packed encoding, which stores a bucket's index only after a gap. */
 function packedBytes(sketch: SketchData): number {
   const text = packedTextOf(sketch);
   if (text !== undefined) return SKETCH_BYTES + text.length;
@@ -76,7 +76,7 @@ function packedBytes(sketch: SketchData): number {
   return bytes;
 }
 
-/** Returns the size of a scenario or a point that has these sketches. */
+/** Returns the encoded size of a scenario's totals or of a time series point, given the sketches that it contains. */
 function fixedBytes(...sketches: SketchData[]): number {
   let bytes = SERIES_BYTES;
   for (const { count } of sketches) {

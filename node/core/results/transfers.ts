@@ -1,6 +1,6 @@
-// Sends the reports and parts that have too many series for one frame in slices, and joins the slices that arrive.
+// Splits reports and partial results with too many series for one frame into slices, and reassembles received slices.
 //
-// Slices are paced, because a link carries heartbeats in the same queue. A backlog on it would look like silence.
+// Slices are rate limited, because heartbeats share the link's queue. A backlog would make the sender seem dead.
 
 import type { Series } from "../../metrics/series/series.ts";
 import type { Frame } from "../frame.ts";
@@ -18,13 +18,13 @@ import { listBytes, seriesBytes } from "./size.ts";
 interface Slice {
   readonly frame: Frame;
   readonly sizeBytes: number;
-  /** Frames with the same subject must arrive in order. Any other frame that is small may overtake. */
+  /** The query id or run id. Frames with the same subject stay in order; other small frames may skip the queue. */
   readonly subject: number | string | undefined;
 }
 
 interface Outgoing {
   readonly queue: Slice[];
-  /** This many bytes could be sent at once at the time `sentAtMs`, when the last slice left. */
+  /** The token bucket's balance in bytes as of `sentAtMs`, the time at which the last slice was sent. */
   creditBytes: number;
   sentAtMs: number;
 }
@@ -43,7 +43,7 @@ export class Transfers {
     this.#out = out;
   }
 
-  /** Sends a frame that has at most one report or part. A small one leaves at once, and a large one in later turns. */
+  /** Sends a frame with at most one report or part. A small frame is sent now; a large frame is queued in slices. */
   send(to: MemberId, frame: Frame): void {
     const slices = sliced(frame);
     const link = this.#outgoing.get(to) ?? { queue: [], creditBytes: 0, sentAtMs: Number.NEGATIVE_INFINITY };
@@ -62,7 +62,7 @@ export class Transfers {
     this.#outgoing.set(to, link);
   }
 
-  /** Sends frames without pacing, in place of all that is queued. Only an agent that is about to exit may do that. */
+  /** Discards the queues and sends `frames` without a rate limit. Call this only when the agent is about to exit. */
   flush(peers: readonly MemberId[], frames: readonly Frame[]): void {
     this.#outgoing.clear();
     const slices = frames.flatMap(sliced);
@@ -89,8 +89,8 @@ export class Transfers {
   }
 
   /**
-   * Returns a frame with all the series of its report or part. Returns null if that is yet to come, or if a slice is
-   * missing, because results that lack some series must not be used.
+   * Reassembles a sliced frame. Returns null until the last slice arrives, and also if a slice is missing, because
+   * results that lack some series must not be used.
    */
   join(from: MemberId, frame: Frame): Frame | null {
     if (frame.seriesSlice === undefined) return frame;
@@ -114,7 +114,7 @@ export class Transfers {
   }
 }
 
-/** Returns how long a link needs for results of this size when it has no credit. Results of one slice are not paced. */
+/** Returns the time to send this many bytes at the rate limit, without a burst. A single slice is sent at once. */
 export function transferMs(sizeBytes: number): number {
   return sizeBytes <= SLICE_BYTES ? 0 : (1000 * sizeBytes) / TRANSFER_BYTES_PER_SECOND;
 }
@@ -128,7 +128,7 @@ function bytesOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** Splits a frame into frames of about `SLICE_BYTES` of series. The last of them has the report or part. */
+/** Splits a frame into frames with about `SLICE_BYTES` of series each. The last frame also carries the report or part. */
 function sliced(frame: Frame): Slice[] {
   const snapshot = frame.reports?.[0]?.snapshot;
   const subject = frame.queryResponse?.id ?? snapshot?.run;

@@ -1,5 +1,5 @@
-// Completes the delivery ledger. A subscriber sees gaps and duplicates within a stream, but only the sums of the whole
-// swarm show that a stream's last messages never came, or what subscribers that share a queue have missed together.
+// Counts received, missing and duplicated messages. A subscriber detects gaps and duplicates within a stream. Only the
+// swarm's totals show that a stream's last messages were lost, or what subscribers that share a queue have missed.
 
 import type { Counter, Gauge, Series, Trend } from "../../metrics/series/series.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
@@ -12,23 +12,23 @@ import { countOf, Readings } from "./readings.ts";
 import { reservedTags } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-/** A message is missing only if every subscriber listened for this long after it, and for twice the longest latency. */
+/** A message counts as missing only if all subscribers listened this long after it, and for twice the longest latency. */
 const MIN_WAIT_MS = 1000;
 
 export interface DeliveryRow {
   readonly received: number;
   readonly missing: number;
   readonly duplicated: number;
-  /** These were published while a subscriber was not listening, or may still have been in flight when it left. */
+  /** Messages that were published while a subscriber was not listening, or that may have been in flight when it left. */
   readonly unobserved: number;
-  /** These had the stamp of another run, and are not part of `received`. The field is absent if there were none. */
+  /** Messages stamped by another run. They are not counted in `received`. Absent if there were none. */
   readonly foreign?: number;
 }
 
 export interface Delivery {
   /** The keys are the names of the `subscribe` steps. */
   readonly rows: Readonly<Record<string, DeliveryRow>>;
-  /** These are added to the recorded series, so that thresholds and outputs need no special case. */
+  /** Series to add to the recorded ones, so that thresholds and outputs treat these counts like any other metric. */
   readonly series: readonly Series[];
 }
 
@@ -43,17 +43,17 @@ export function deliveryOf(
   const readings = new Readings(recorded);
   const series = errorBoundOf(readings);
   const found = new Map(audiencesOf(planned).map((one) => [one.members[0]!, compareTotals(readings, one, isComplete)]));
-  // A plan that stamps nothing may be there to take the messages of another run.
+  // If the plan publishes no stamped messages, it may be meant to consume another run's, so none counts as foreign.
   const stamps = planned.some(({ step }) => step.method === "PUBLISH" && (step as MessageStep).message.stamp);
   const rows = subscriptions.map((subscription) => {
     const { scenario, step } = subscription;
     const own = (metric: string): number => countIn(readings, metric, [subscription]);
-    // What a group lacks counts once, for its first step.
+    // The counts of a subscriber group are attributed only to its first step, so that they are not counted twice.
     const { missing = 0, duplicated = 0, unobserved = 0 } = found.get(subscription) ?? {};
     const foreign = stamps ? own(LEDGER_SERIES.foreign) : 0;
     const constant = Object.entries(step.tags ?? {}).filter(([, value]) => !value.includes("{{"));
     const tags = reservedTags({ ...Object.fromEntries(constant), ...builtInTags(scenario, step) });
-    // A run in which no subscriber ever listened has no data, so that a threshold on these cannot pass.
+    // If no subscriber ever listened, add no series, so that thresholds on these metrics have no data and cannot pass.
     if (readings.read(LEDGER_SERIES.joined, { name: step.name }) !== null || missing + duplicated > 0) {
       for (const [field, added] of Object.entries({ received: 0 - foreign, missing, duplicated }))
         series.push({ metric: `messages_${field}`, tags, value: { type: "counter", sum: added } });
@@ -70,7 +70,7 @@ export function deliveryOf(
   return { rows: Object.fromEntries(rows), series };
 }
 
-/** Each agent bounds its distance from its neighbours' clocks. A publisher and a subscriber add theirs. */
+/** Bounds the error of end-to-end latency: twice the largest clock error, for the publisher plus the subscriber. */
 function errorBoundOf(readings: Readings): Series[] {
   const all = readings.tableOf(LEDGER_SERIES.clockError).all.map(({ value }) => (value as Gauge).max);
   const value = Math.ceil(2000 * Math.max(...all)) / 1000;
@@ -100,9 +100,9 @@ function timesIn(readings: Readings, metric: string, steps: readonly PlannedRequ
   };
 }
 
-/** Returns the least and the most times that an audience may be due to get each message. */
+/** Returns the minimum and maximum number of copies of each message that these subscribers should receive in total. */
 function copiesFor(readings: Readings, { members, group }: Audience): [least: number, most: number] {
-  // A VU that has moved to another agent has joined twice.
+  // Cap the joins at the planned VUs, because a VU that moved to another agent has joined twice.
   const subscribers = members.map((one) =>
     Math.min(timesIn(readings, LEDGER_SERIES.joined, [one]).count, plannedVus(one.scenario.executor) || Infinity),
   );
@@ -112,7 +112,7 @@ function copiesFor(readings: Readings, { members, group }: Audience): [least: nu
   return [isGroupPerVu(group) ? Math.max(1, ...subscribers) : 1, all];
 }
 
-/** Returns what the totals show beyond the gaps and the duplicates that the subscribers have seen themselves. */
+/** Compares published and received totals, to find the losses and duplicates that no single subscriber could detect. */
 function compareTotals(readings: Readings, audience: Audience, isComplete: boolean): Omit<DeliveryRow, "received"> {
   const { members, group, publishers, possiblePublishers } = audience;
   const published = timesIn(readings, LEDGER_SERIES.published, publishers);
@@ -125,12 +125,12 @@ function compareTotals(readings: Readings, audience: Audience, isComplete: boole
     left.count === joined.count &&
     joined.max <= published.min &&
     published.max + waitMs <= left.min;
-  // Where variables name the groups, the plan does not say how many there are, so the totals have to.
+  // If group names contain variables, the plan does not give the number of groups, so estimate it from the totals.
   const [least, most] = copiesFor(readings, audience);
   const likely = (heardAll ? Math.round : Math.ceil)(distinct / Math.max(1, published.count));
   const copies = Math.min(most, Math.max(least, likely));
   const absent = Math.max(0, copies * published.count - distinct - countIn(readings, "messages_missing", members));
-  // A message that failed for its publisher may have arrived all the same.
+  // A message may have been delivered even though its publish request failed.
   const requests = [...publishers, ...possiblePublishers].flatMap(({ step: { name } }) =>
     readings.requests.select({ name }),
   );

@@ -14,7 +14,7 @@ export interface LiveInput {
   readonly series: readonly SeriesPoint[];
   readonly widthMs: number;
   readonly recent: readonly Interval[];
-  /** Every working agent has reported on the run up to this time since its start. */
+  /** Every working agent has reported at least this many milliseconds of the run. */
   readonly reportedMs: number;
   readonly nowMs: number;
   pointOf(second: Interval): SeriesPoint;
@@ -33,9 +33,9 @@ export function liveOf(input: LiveInput): Pick<Summary, "current" | "recent"> {
 function recentOf({ run, recent, reportedMs, pointOf }: LiveInput, agents: number): SeriesPoint[] {
   const byIndex = new Map(recent.map((second) => [second.index, second]));
   let end = Math.floor(reportedMs / 1000);
-  // Each agent judges each second once, so a later second is complete too if all have judged it.
+  // `judged` counts the agents that reported on a second, so include later seconds that all agents have reported.
   while ((byIndex.get(end)?.judged ?? 0) >= Math.max(1, agents)) end++;
-  // The agents that are furthest ahead have already dropped the seconds before this one.
+  // Start at `first`, because the agents that are furthest ahead have already discarded the earlier seconds.
   const first = Math.max(0, Math.max(end - 1, recent.at(-1)?.index ?? 0) - RECENT_SECONDS + 1);
   const factors = run.control.scaling?.factors ?? [];
   return Array.from({ length: Math.max(0, end - first) }, (_, i) => {

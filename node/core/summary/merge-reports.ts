@@ -35,7 +35,7 @@ export interface AddedUp {
   readonly done: ReadonlySet<MemberId>;
   /** The swarm time of the newest report in the sums. */
   readonly atMs: number;
-  /** These members are known to be alive, so their last reports are worth waiting for. */
+  /** The members that are known to be alive. The summary waits for their final reports. */
   readonly living?: ReadonlySet<MemberId>;
 }
 
@@ -50,10 +50,10 @@ export const NOTHING_ADDED_UP: AddedUp = {
 /** This holds the whole swarm's results for a run. */
 export interface Merged {
   readonly scenarios: readonly NamedScenario[];
-  /** These are the steps of the plan. The series may name further steps. */
+  /** The request steps in the plan. The recorded series may contain other step names too. */
   readonly planned: readonly PlannedRequest[];
   readonly readings: Readings;
-  /** These count the responses by their status, and the errors by their kind. */
+  /** `status` counts the responses by status code, and `errors` counts the errors by kind. */
   readonly status: ReadonlyMap<number, number>;
   readonly errors: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];

@@ -1,4 +1,4 @@
-// Builds the parts of the summary that present series: requests, metrics, steps, checks and overflow.
+// Builds the sections of the summary that are computed from series: requests, metrics, steps, checks and overflow.
 
 import { PHASES } from "../../metrics/results.ts";
 import {
@@ -52,7 +52,7 @@ const LISTED_WITH_DATA = new Set([
   "ws_ping",
 ]);
 
-/** These stand for a metric without data. A gauge has no such value. */
+/** The values shown for a metric without data, by type. Gauges use `UNSET_GAUGE` instead. */
 const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
   counter: { type: "counter", sum: 0 },
   rate: { type: "rate", hits: 0, total: 0 },
@@ -61,7 +61,7 @@ const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
 
 const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
-/** The exported metrics need the sketch of all requests. It stays out of the summary, which is JSON for users. */
+/** Maps a summary's `requests` to its duration sketch, which exporters need but the user-facing JSON must not contain. */
 const DURATIONS = new WeakMap<object, () => SketchData>();
 
 export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {
@@ -79,12 +79,12 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   return requests;
 }
 
-/** Returns the durations behind the counts that `requestsOf` has made, or undefined for counts that were copied. */
+/** Returns the duration sketch for an object that `requestsOf` returned, or undefined for a copy of such an object. */
 export function durationsOf(requests: Summary["requests"]): SketchData | undefined {
   return DURATIONS.get(requests)?.();
 }
 
-/** Returns the built-in trends, then the custom metrics, and then what each threshold with tags selects. */
+/** Returns the built-in trends, then the custom metrics, and then a sub-metric for each threshold that has tags. */
 export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Summary["metrics"] {
   const { thresholds, countsAsK6 } = plan;
   const isListed = (metric: string): boolean => {
@@ -143,7 +143,7 @@ function metricOf(metric: string, reading: Reading, seconds: number, stats: read
 export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
   const protocols = new Map(planned.map(({ step }) => [step.name, protocolOf(step)]));
   const byName = readings.requests.by("name");
-  // The name of a script's WebSocket has only bytes, because k6 does not count it as a request.
+  // Skip names without requests. A script's WebSocket records only bytes, as k6 does not count it as a request.
   const recorded = [...byName].filter(([, series]) => countOf(series, "count") + countOf(series, "unanswered") > 0);
   return Object.fromEntries(
     namesOf(protocols.keys(), new Map(recorded).keys()).map((name) => {
@@ -196,7 +196,10 @@ export function groupsOf({ readings }: Merged): Pick<Summary, "groups"> {
   return groups.length === 0 ? {} : { groups };
 }
 
-/** Delays matter if they can decide p(99): they hit this fraction of the requests, and make up this fraction of it. */
+/**
+ * Read delays are reported only if they hit `MIN_DELAYED_FRACTION` of the requests and their median is at least
+ * `MIN_DELAY_FRACTION` of the p(99) duration. Only then can they determine the p(99).
+ */
 const MIN_DELAYED_FRACTION = 0.01;
 const MIN_DELAY_FRACTION = 0.25;
 
@@ -218,16 +221,16 @@ export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summar
   return { observed: { scrapes: total(all), failed: total(failed), ...error } };
 }
 
-/** Returns the names of the plan in its order, and then the other recorded names in alphabetical order. */
+/** Returns the planned names in plan order, followed by the other recorded names in alphabetical order. */
 function namesOf(planned: Iterable<string>, recorded: Iterable<string>): string[] {
   const names = new Set(planned);
   return [...names, ...[...recorded].filter((name) => !names.has(name)).sort()];
 }
 
 /**
- * Names the tag to blame if series were folded. All unreserved tags of a series are folded together, so the blame goes
- * to the folded tag that has the most values in the series that were kept. The reasons of failures have a budget of
- * their own, and the user cannot change them, so they are never blamed.
+ * If there were too many series, returns the tag that most likely caused that. All unreserved tags of an excess series
+ * are replaced by `OTHER` together, so this picks the replaced tag with the most distinct values. Failure reasons are
+ * never picked, because they have a separate limit and the user cannot change them.
  */
 export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
   const tables = [readings.requests, ...[CHECKS, ...readings.customMetrics()].map((one) => readings.tableOf(one))];

@@ -1,4 +1,4 @@
-// Tells whether fixed iterations may be on their way between two agents, which both report that they are done meanwhile.
+// Detects whether fixed iterations may be in transfer between two agents. During a transfer, both report being done.
 
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import type { Members } from "../membership/members.ts";
@@ -7,8 +7,8 @@ import { endAtMs } from "../runs/run-record.ts";
 import type { Merged } from "./merge-reports.ts";
 
 /**
- * Iterations that no report accounts for are awaited this long after the last report or departure. A handover takes a few
- * round trips. With less, a slow one would end the run early. With more, a run that has lost iterations would end later.
+ * How long to wait for unaccounted iterations after the last report or departure. A handover takes a few round trips. A
+ * shorter wait could end the run during a slow handover; a longer wait delays the end if iterations were lost.
  */
 const MOVING_MS = 3000;
 

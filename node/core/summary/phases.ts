@@ -14,7 +14,7 @@ import { round } from "./metrics.ts";
 
 type Phases = Pick<Summary, "state" | "phase" | "setup" | "teardown" | "abort" | "unready">;
 
-/** `loadState` is the state of the load alone. A run whose load has ended is running until its teardown has too. */
+/** `loadState` ignores setup and teardown. After the load has ended, the run stays `running` until teardown ends. */
 export function phasesOf(
   run: RunRecord,
   members: Members,
@@ -57,7 +57,7 @@ export function endsWithinOf(run: RunRecord, nowMs: number): Pick<Summary, "ends
 
 const UNFINISHED = { outcome: "failed", error: "no agent finished the teardown in time" } as const;
 
-/** `otherwise` and `untilMs` apply if the attempt has no result. */
+/** Summarises a setup or teardown. If it has no result, `otherwise` is its outcome and `untilMs` is its end time. */
 function attemptOf(
   record: PhaseRecord | undefined,
   otherwise: Pick<PhaseSummary, "outcome" | "error">,
@@ -77,7 +77,7 @@ function attemptOf(
   };
 }
 
-/** Lists the members that gave a reason, and then those that are alive and were absent without giving one. */
+/** Lists the members that were not ready: first those that reported a reason, then live members that did not. */
 function unreadyOf(run: RunRecord, members: Members, { unready }: Merged): Unready[] {
   const isSilent = (id: MemberId): boolean =>
     members.get(id)?.state === "alive" && !unready.some(({ member }) => member === id);

@@ -28,10 +28,10 @@ import { mergeAll, sum } from "./sums.ts";
 /** A reading is the sum of the series that a selector matches. */
 export type Reading = Counter | Gauge | Rate | Trend;
 
-/** This is a series of requests in one flat object, because thresholds may walk 15,000 of them a hundred times. */
+/** A request series flattened into one object for speed, because thresholds may scan 15,000 series a hundred times. */
 export interface RequestRow extends SeriesKey, Omit<Requests, "type"> {
   readonly failed: number;
-  /** A script can turn its response callback off. As in k6, such requests are no samples of `http_req_failed`. */
+  /** The requests that count towards `http_req_failed`. As in k6, those sent without a response callback do not. */
   readonly judged: number;
 }
 
@@ -66,7 +66,7 @@ export function sketchOf(series: RequestSeries, field: keyof typeof SKETCHES): S
 const counter = (total: number): Counter => ({ type: "counter", sum: total });
 const trend = (sketch: SketchData): Trend => ({ type: "trend", sketch });
 
-/** A series of requests presents these metrics. */
+/** The built-in metrics that are derived from request series, each with the function that computes it. */
 const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
   ["http_reqs", (all) => counter(countOf(all, "count"))],
   ["http_req_duration", (all) => trend(sketchOf(all, "duration"))],
@@ -79,9 +79,9 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
   ["messages", (all) => counter(countOf(all, "count"))],
 ]);
 
-/** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
+/** Converts a scenario's totals into series, so that tag selectors work on them as on any other metric. */
 export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioTotals, isStopped: boolean): Series[] {
-  // As in k6, the fixed iterations that a stop or an abort leaves are no samples. The ledger still has them.
+  // As in k6, fixed iterations left over by a stop or abort are not `dropped_iterations`. `totals` still counts them.
   const leavesRest = isStopped && plan.countsAsK6 && "iterations" in scenario.executor;
   const left = leavesRest ? (totals.dropped[DROP_REASONS.indexOf("stopped")] ?? 0) : 0;
   const ofScript = Object.entries(k6OptionsOf(plan)["tags"] ?? {}).map(([name, value]) => [name, String(value)]);
@@ -97,10 +97,10 @@ export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioT
   return values.map(([metric, value]) => ({ metric, tags, value }));
 }
 
-/** If a metric was recorded with several types, it has the first of them in this order on every agent. */
+/** If a metric was recorded with several types, the first in this list wins, so that all agents choose the same type. */
 const TYPES = ["counter", "gauge", "rate", "trend"] as const;
 
-/** Holds all the series of a run, and remembers each reading, because thresholds and the summary share selectors. */
+/** Holds all the series of a run. Each reading is cached, because thresholds and the summary use the same selectors. */
 export class Readings {
   readonly requests: SeriesTable<RequestRow>;
   readonly failures: SeriesTable<SeriesOf<Failures>>;
@@ -139,19 +139,19 @@ export class Readings {
       .sort();
   }
 
-  /** Returns the series of a metric other than those that requests present. */
+  /** Returns the series recorded under a metric's name. Metrics derived from requests use `requests` instead. */
   tableOf(metric: string): SeriesTable<SeriesOf<Reading>> {
     return this.#tables.get(metric) ?? new SeriesTable([]);
   }
 
-  /** Returns the requests that have the tags and, if the metric is that of a protocol, that protocol. */
+  /** Returns the requests that match the tags. For a protocol-specific metric, only that protocol's requests count. */
   requestsOf(metric: string, tags: Tags): RequestSeries {
     return ofProtocols(metric, this.requests.select(tags));
   }
 
   /**
-   * Returns the metric to read for a selector. A script also records a request phase or its iterations by all tags, under
-   * an internal name, if a threshold selects by more than the scenario.
+   * Returns the name under which to read a metric. Request phases and iterations are normally recorded per scenario
+   * only. If a threshold selects them by other tags, a script also records them with all tags under an internal name.
    */
   sourceOf(metric: string, tags: Tags): string {
     const internal = INTERNAL_PREFIX + metric;
@@ -160,8 +160,8 @@ export class Readings {
   }
 
   /**
-   * Returns the sum of a metric's series that have the tags, or null if they hold no data. The tag `zone` means the zone of
-   * the agents, unless the test's own tag of that name selects something.
+   * Returns the sum of a metric's series that match the tags, or null if they hold no data. If no series matches and
+   * `tags` has a `zone`, that tag is taken to mean the agents' zone rather than a tag set by the test.
    */
   read(metric: string, tags: Tags = {}): Reading | null {
     return this.#readTagged(metric, tags) ?? (Object.hasOwn(tags, "zone") ? this.ofZone(metric, tags) : null);
@@ -193,8 +193,8 @@ export class Readings {
   }
 
   /**
-   * Returns the requests of the iterations that have the tags. A request has those of its VU too, so it can be selected
-   * by them, but a tag that only requests have must select none. An iteration ends outside of all groups.
+   * Returns the requests made by the iterations that match the tags. Requests inherit their VU's tags, but a tag that
+   * only requests have must match nothing. Iterations have no `group`, except in setup and teardown.
    */
   #requestsOfIterations({ group, ...tags }: Tags): RequestSeries {
     const all = this.requests.select(tags);
@@ -204,7 +204,7 @@ export class Readings {
     return group === undefined ? all : all.filter((row) => groupOf(row) === group);
   }
 
-  /** In a script, as in k6, the `status` of a gRPC call is its code. */
+  /** Renames the `status` tag to `grpc_status` for a script's gRPC calls, because in k6 `status` is the gRPC code. */
   #withCode(metric: string, tags: Tags): Tags {
     const { status, ...others } = tags;
     if (metric !== "grpc_req_duration" || status === undefined) return tags;
@@ -227,7 +227,7 @@ export function zoneKeyOf(metric: string, tags: Tags): SeriesKey {
   return { metric: `${INTERNAL_PREFIX}zone.${metric}`, tags: reservedTags({ selector }) };
 }
 
-/** gRPC calls and messages count as ordinary requests, but a metric that protocols claim counts only theirs. */
+/** Keeps the requests that count towards a metric: all protocols by default, or only those that the metric belongs to. */
 function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
   // As in k6, the HTTP metrics of a script leave out its gRPC calls.
   if (metric.startsWith("http_") && series.some(isCallOfScript)) series = series.filter((one) => !isCallOfScript(one));
@@ -245,7 +245,7 @@ function builtInType(metric: string): Reading["type"] | undefined {
 
 export type Quantile = (sketch: SketchData, q: number, count?: number) => number;
 
-/** Returns the function that reads a trend's sketch. Built-in trends have the buckets of a latency, and others do not. */
+/** Returns the quantile function for a trend. Built-in trends use latency buckets, and custom trends use other buckets. */
 export function quantileFor(metric: string): Quantile {
   return builtInType(metric) === undefined ? trendQuantile : quantile;
 }
@@ -254,7 +254,7 @@ function isEmpty(reading: Reading): boolean {
   return reading.type === "rate" ? reading.total === 0 : reading.type === "trend" && reading.sketch.index.length === 0;
 }
 
-/** Adds up series that all have the same type. The sums are exact, so they do not depend on which series were folded. */
+/** Adds up series of the same type. The sums are exact, so they do not depend on which series were merged earlier. */
 function sumOf(series: readonly SeriesOf<Reading>[]): Reading | null {
   const values = series.map(({ value }) => value);
   if (values.length === 0) return null;

@@ -3,12 +3,12 @@
 import type { SeriesKey, SeriesValue, Tag } from "../../metrics/series/series.ts";
 import type { Tags } from "../../plan/requests.ts";
 
-/** This is a series whose type is known. */
+/** A series whose value has the type `V`. */
 export interface SeriesOf<V extends SeriesValue> extends SeriesKey {
   readonly value: V;
 }
 
-/** Holds the series of one metric. Each tag is indexed on first use, so a selection costs only what it may match. */
+/** Holds the series of one metric. Each tag is indexed on first use, so a selection does not scan every series. */
 export class SeriesTable<S extends SeriesKey> {
   readonly all: readonly S[];
   readonly #indexes = new Map<string, ReadonlyMap<string, readonly S[]>>();
@@ -25,7 +25,7 @@ export class SeriesTable<S extends SeriesKey> {
     return index;
   }
 
-  /** Returns the series that have all the given tags. Equal selectors get the same list, which can thus key a cache. */
+  /** Returns the series that have all the given tags. Equal selectors return the same array, so it can be a cache key. */
   select(tags: Tags): readonly S[] {
     const [narrowest, ...others] = Object.entries(tags)
       .map(([name, value]) => ({ name, value, found: this.by(name).get(value) ?? [] }))

@@ -111,7 +111,7 @@ export function summarise(
   );
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
-  // The last interval of a run without an end is complete only when the run is.
+  // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(run, clock, askedAtMs), LAST_INTERVAL + Number(isFinal(clock)));
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
@@ -188,7 +188,7 @@ function plannedOf(plan: Plan, { readings }: Merged): Pick<Summary, "plannedSeco
   return { ...planned, ...(targets.length > 0 && { targets }) };
 }
 
-/** Returns the members that have finished. One that never got a share has nothing to finish, even if it cannot say so. */
+/** Returns the members that have finished. A member that never got a share counts as finished even without a report. */
 function doneOf(
   run: RunRecord,
   snapshots: readonly Snapshot[],
@@ -200,9 +200,9 @@ function doneOf(
 }
 
 interface Wait {
-  /** An agent has yet to finish, although the members' records may not show that. */
+  /** True if the reports show that an agent has not finished, even if the member records do not. */
   readonly isAwaited: boolean;
-  /** No report is awaited any longer. */
+  /** True once the deadline for final reports has passed. */
   readonly isClosed: boolean;
 }
 
@@ -215,7 +215,7 @@ function waitOf(
   nowMs: number,
 ): Wait {
   const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
-  // The members of a lineage that this agent has left have no records, so only their reports show that they still work.
+  // After this agent leaves a lineage, it has no records of its members. Only their reports show that they still run.
   const isStranger = [...rest.reported, ...fresh].some((id) => !done.has(id) && members.get(id) === undefined);
   const isLiving = (id: MemberId): boolean => {
     const member = members.get(id);
@@ -268,7 +268,7 @@ function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<S
   return refusals.length === 0 ? {} : { refusals };
 }
 
-/** The last report of an agent that was lost still has its load, which is left out. */
+/** Lists the load of each live agent. Lost agents are filtered out, since their last reports still contain a load. */
 function loadsOf(members: Members, { loads }: Merged): Pick<Summary, "members"> {
   const listed = loads
     .filter(({ member }) => members.get(member)?.state === "alive")
@@ -280,7 +280,7 @@ function loadsOf(members: Members, { loads }: Merged): Pick<Summary, "members"> 
   return listed.length === 0 ? {} : { members: listed };
 }
 
-/** `written` is the plan without the changes of its rate. */
+/** `written` is the plan as the user wrote it, without the rate changes made during the run. */
 function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scenarios"] {
   return Object.fromEntries(
     merged.scenarios.map(({ scenario, totals }, i) => [
@@ -343,7 +343,7 @@ function mayReport({ state, untilMs }: MemberRecord, nowMs: number): boolean {
 function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: number): RunState {
   const { control, spec } = run;
   const end = endAtMs(run);
-  // A stop is how a run without an end finishes, so its thresholds and its rate decide the outcome.
+  // Stopping is the normal end of a run without a duration, so such a run counts as `finished`, not `stopped`.
   const isDue =
     control.stopReason === "stopped" && isForever(durationMs(spec.plan)) && end > (control.startAtMs ?? end);
   const ended = isDue ? "finished" : (control.stopReason ?? "finished");
@@ -355,9 +355,9 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
 }
 
 /**
- * Counts the agents that took part in a run. An agent that left also counts as lost if its final report is overdue, because up
- * to a second of its work is missing. So does any agent without a final report once the run has closed: without a quorum,
- * no view can declare it lost. For a lineage that this agent has left, only the reports are known.
+ * Counts the agents that took part in a run. An agent that left counts as lost if its final report is overdue, because
+ * up to a second of its work is missing. Once the run has closed, any agent without a final report counts as lost,
+ * since without a quorum no view can declare that. If this agent has left the run's lineage, only reports are used.
  */
 function agentsOf(
   members: Members,
@@ -493,7 +493,7 @@ function unmetPerSecond({ scenarios }: Merged, seconds: number): number {
   return seconds === 0 ? 0 : round(unmetOf(scenarios.map(({ totals }) => totals)) / seconds);
 }
 
-/** Returns a point for each of the first `complete` intervals, even if nobody reported on it, and for later reports. */
+/** Returns a point for each of the first `complete` intervals, even if empty, and up to the last reported interval. */
 function seriesOf(
   run: RunRecord,
   members: Members,
@@ -521,7 +521,7 @@ function seriesOf(
 
 function pointOf({ spec: { plan } }: RunRecord, point: Interval, widthMs: number, clock: Clock): SeriesPoint {
   const [fromMs, perSecond] = [point.index * widthMs, 1000 / widthMs];
-  // VU time is exact, but only some executors have it. The sample of busy VUs covers all of them.
+  // `vuMs` is exact, but only some executors record it. For the others, use the sampled number of busy VUs.
   const isSampled = point.vuMs === undefined || !plan.scenarios.every(({ executor }) => hasVuTime(executor));
   return {
     t: fromMs / 1000,
@@ -607,7 +607,7 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   return round((due * 1000) / widthMs);
 }
 
-/** Every tool is asked, because a test that was converted to a plan of flows still gets its own tool's report. */
+/** Collects summary fields from every tool, since a test that was converted to flows still gets its tool's report. */
 function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
   const { hasCode } = plan;
   return Object.assign(hasCode ? { hasCode } : {}, ...SUMMARY_TOOLS.map((tool) => tool.summary?.()(merged, plan)));

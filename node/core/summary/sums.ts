@@ -4,7 +4,7 @@ import { BucketReader } from "../../metrics/packed-buckets.ts";
 import { packedTextOf } from "../../metrics/packed-sketch.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 
-/** Up to this many sketches are merged in pairs, which is faster than counting in an array of all buckets. */
+/** Up to this many sketches are merged pairwise, which is faster for so few than using `SketchSum`. */
 const MAX_PAIRWISE = 8;
 
 export function sum(values: readonly number[]): number {
@@ -27,7 +27,7 @@ export function mergeAll<T>(items: readonly T[], sketchOf: (item: T) => SketchDa
 /** Counts observations in an array that grows to cover the buckets that it has seen. */
 class SketchSum {
   #counts = new Float64Array(0);
-  /** This is the bucket that the array begins with. */
+  /** The bucket index that `#counts[0]` stands for. */
   #first = 0;
   readonly #stats = { sum: 0, min: Infinity, max: -Infinity };
 
@@ -48,7 +48,7 @@ class SketchSum {
     for (let i = 0; i < index.length; i++) counts[index[i]! - first]! += count[i]!;
   }
 
-  /** Unpacking the sketch would make two lists only to throw them away. */
+  /** Adds a packed sketch directly, because unpacking it would allocate two temporary arrays. */
   #addPacked(text: string): void {
     this.#cover(0, BUCKETS - 1);
     const counts = this.#counts;

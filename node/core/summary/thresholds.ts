@@ -24,7 +24,7 @@ export interface ThresholdInput {
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, tags, expression, aggregator, level } = threshold;
   const { readings } = input.merged;
-  // An observed gauge has a trend of all its values, which gives it the aggregators of a trend too.
+  // A gauge scraped from the target is also recorded as a trend, which serves every aggregator except `value`.
   const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
   const source = isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
   const reading = readings.read(source, tags);
@@ -51,7 +51,7 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   const { merged, reportedFraction } = input;
   // A threshold without data passes during the run, because its scenario may not have started yet.
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
-  // A target that could not be observed must not pass for one that stayed within its bounds.
+  // If scraping the target failed, its thresholds fail, because no data does not mean that the limits were kept.
   if (
     value === null &&
     OBSERVED_METRICS.has(threshold.metric) &&
@@ -85,12 +85,12 @@ function compare(value: number, { comparison, bound }: Threshold): boolean {
   }
 }
 
-/** A request gets these tags only from its response, or not at all. */
+/** The tags that describe a request's outcome. They cannot be used to select requests that got no response. */
 const OUTCOME_TAGS = ["status", "expected_response", "check"];
 
 /**
- * Returns true if the requests that could have given a threshold its data got no response. Those are the requests with
- * its tags. They are also those of its scenario and step, because a tag may take its value from a response.
+ * Returns true if the requests that a threshold depends on got no response. It checks the requests with the threshold's
+ * tags, and also all requests of the same scenario and step, because a tag's value may come from a response.
  */
 function isUnanswered({ metric, tags }: Threshold, readings: Readings): boolean {
   if (tags["zone"] !== undefined && zoneHasNoResponses(tags["zone"], readings)) return true;

@@ -5,13 +5,13 @@ import type { MemberRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { round } from "./metrics.ts";
 
-/** A summary lists this many agents, so that it stays small when a large swarm is lost. */
+/** A summary lists at most this many lost agents, so that it stays small when much of a large swarm is lost. */
 const MAX_LISTED = 200;
 
 /**
- * A period begins with the agent's last report that any survivor holds, and ends with its share. Nobody knows when in
- * that period the agent died, so it is an upper bound. `silent` are the members that have neither finished nor
- * responded, and `snapshots` has their reports. Until the run has ended, only those count that a view has removed.
+ * Returns each lost agent's unreported period, from its last surviving report to the end of its share. This is an upper
+ * bound, as the time of death is unknown. `silent` lists the members that have neither finished nor responded, and
+ * `snapshots` holds their reports. Until the run has ended, only members that were removed from the view count.
  */
 export function unreportedOf(
   silent: readonly MemberRecord[],
@@ -20,10 +20,10 @@ export function unreportedOf(
   hasEnded: boolean,
 ): Pick<Summary, "unreported"> {
   const reportedMs = new Map(snapshots.map(({ member, atMs }) => [member, atMs]));
-  // A member that is too old for the run is "lost" without a view having removed it, and has sent nothing.
+  // Skip members whose version is too old for the run: they are "lost" with no `untilMs`, and sent no load.
   const isLost = ({ state, untilMs }: MemberRecord): boolean =>
     state === "lost" ? Number.isFinite(untilMs) : hasEnded;
-  // The members of a lineage that this agent has left have no records, so only their reports name them.
+  // After this agent leaves a lineage, it has no records of its members, so find them through their reports.
   const known = new Set(silent.map(({ id }) => id));
   const forgotten = snapshots
     .filter(({ member, done }) => hasEnded && !done && !known.has(member))

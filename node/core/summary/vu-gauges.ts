@@ -1,5 +1,5 @@
-// Computes k6's gauges `vus` and `vus_max` for a script. A gauge that each agent set would show one agent's value, so
-// they come from the VUs that the agents add up in the time series.
+// Computes k6's gauges `vus` and `vus_max` for a script. They are derived from the time series, where the agents' VUs
+// are summed, because an ordinary gauge would show only one agent's value.
 
 import type { Interval } from "../../metrics/results.ts";
 import type { Series } from "../../metrics/series/series.ts";
@@ -32,7 +32,7 @@ function gauge(metric: string, values: readonly number[]): Series[] {
   return [{ metric, tags: [], value: { type: "gauge", value, atMs: 0, min, max } }];
 }
 
-/** An arrival-rate executor creates VUs as it needs them, but k6 counts those that the script asks for in advance. */
+/** Returns an executor's VUs for `vus_max`. For arrival-rate executors this is `preAllocatedVUs`, as in k6. */
 function plannedVus(executor: Executor, preAllocated: unknown): number {
   if ("vus" in executor) return executor.vus;
   if ("stages" in executor) return Math.max(executor.startVUs, ...executor.stages.map(({ target }) => target));

@@ -15,8 +15,8 @@ export interface VuLedger {
 }
 
 /**
- * Returns the ledger of the first `elapsedMs` of a run, or null if its plan has no VU time. Only the first `complete`
- * intervals can show a loss, because reports on the later ones may still be under way.
+ * Returns the planned and lost VU time in the first `elapsedMs` of a run, or null if no scenario tracks VU time. Only
+ * the first `complete` intervals can show a loss, because reports on later intervals may still arrive.
  */
 export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, complete: number): VuLedger | null {
   const metered = merged.scenarios.filter(({ scenario }) => hasVuTime(scenario.executor));
@@ -25,7 +25,7 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
   const factors = run.control.scaling?.factors ?? [];
   const plannedMs = new Array<number>(Math.min(LAST_INTERVAL + 1, Math.ceil(elapsedMs / widthMs))).fill(0);
   for (const { scenario } of metered) {
-    // A run without an end may be years old, so the time after its last ramp is summed in one piece.
+    // An endless run may be years old, so the constant load after `steadyMs` is summed at once, not per interval.
     const steadyMs = Math.min(elapsedMs, Math.max(LAST_INTERVAL * widthMs, steadyFromMs(scenario) + widthMs));
     for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, 0, steadyMs))
       plannedMs[Math.min(interval, LAST_INTERVAL)]! += vus * (toMs - fromMs);

@@ -1,7 +1,7 @@
 // Computes the results by zone.
 //
-// A tag on every series would multiply their number by that of the zones, and would collide with a test's own tag `zone`.
-// So each agent reports its sums once more, in a few series that name its zone and that merge as exactly as all others.
+// A `zone` tag on every series would multiply the series by the number of zones, and could clash with a user's tag.
+// Instead, each agent also reports its totals in a few extra series that name its zone and merge like any others.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { type Counter, INTERNAL_PREFIX, type Series } from "../../metrics/series/series.ts";
@@ -18,7 +18,7 @@ const COUNTS = ["count", "failed", "unanswered"] as const;
 const TRENDS = ["duration", "latency", "waiting"] as const;
 const EMPTY_ZONE = `${INTERNAL_PREFIX}empty`;
 
-/** Returns an agent's totals, and what the thresholds on its zone select from its results. */
+/** Returns an agent's extra series for its zone: its request totals, and the values for that zone's thresholds. */
 export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Snapshot, zone: string): Series[] {
   const { readings } = merge(plan, [{ ...snapshot, points: [] }], NOTHING_ADDED_UP, control.stopReason);
   const series = new Map<string, Series>();
@@ -38,7 +38,7 @@ export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Sna
   return [...series.values()];
 }
 
-/** The packed form of a request's sketch is not that of a trend on the wire. */
+/** Converts a packed sketch to a plain one, because trends are packed differently from requests on the wire. */
 function unpacked(reading: Reading): Reading {
   if (reading.type !== "trend") return reading;
   const { index, count, sum, min, max } = reading.sketch;
@@ -50,7 +50,7 @@ export function emptyZoneSeries(zone: string): Series {
   return { ...zoneKeyOf(EMPTY_ZONE, { zone }), value: { type: "counter", sum: 1 } };
 }
 
-/** A member that leaves at the moment when another joins does not overlap with it. */
+/** Returns the peak number of simultaneous members. A leave and a join at the same instant do not overlap. */
 function peakOf(members: readonly MemberRecord[]): number {
   const starts = Float64Array.from(members, ({ fromMs }) => fromMs).sort();
   const ends = Float64Array.from(members, ({ untilMs }) => untilMs).sort();
@@ -61,7 +61,7 @@ function peakOf(members: readonly MemberRecord[]): number {
   }, 0);
 }
 
-/** `taking` are the members during the run. `finished` has those that saw it to its end, and is null until then. */
+/** `taking` lists the members that took part. `finished` holds those that completed the run, or is null while it runs. */
 export function zonesOf(
   { zones = [] }: Plan,
   readings: Readings,
@@ -80,7 +80,7 @@ export function zonesOf(
       const reading = read(field);
       return reading?.type === "trend" ? [[`http_req_${field}`, { type: "trend", ...trendOf(reading.sketch) }]] : [];
     });
-    // No view removes the agents of a zone that took the quorum with it.
+    // Also check whether any of the zone's agents finished. If losing the zone broke the quorum, no view removed them.
     const isGone = finished !== null && taking.length > 0 && !own.some(({ id }) => finished.has(id));
     const wasEmpty = weights.has(zone) && (isGone || readings.ofZone(EMPTY_ZONE, { zone }) !== null);
     const peakAgents = peakOf(own);

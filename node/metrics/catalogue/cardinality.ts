@@ -12,7 +12,7 @@ import { TagBudget } from "./tag-budget.ts";
  * only together with their capacity.
  */
 export const MAX_SERIES = 1000;
-/** This many series are reserved for `__other__` and for the metrics whose labels do not come from the plan. */
+/** This part of `MAX_SERIES` is reserved for `__other__` and for metrics whose labels do not come from the plan. */
 const RESERVED = 200;
 
 /** A plan chooses the values of these labels freely, so their cardinality is unbounded. */
@@ -30,8 +30,8 @@ const MERGED: ReadonlySet<Meter> = new Set([
 ]);
 
 /**
- * Applies the limit to an agent's own series, and once more to those that it has merged for the swarm, so that neither
- * kind displaces the other. The few totals of each run are always exported.
+ * Applies the series limit separately to an agent's own series and to the swarm-wide series that it exports, so that
+ * neither kind displaces the other. The few totals of each run are always exported.
  */
 export class Cardinality {
   readonly #own: SeriesBudget;
@@ -117,7 +117,7 @@ class SeriesBudget {
       if (fits) admitted.push(reading);
       else if (isSummable(reading.meter)) admitted.push(asOther(reading));
     }
-    // The series of runs that have ended free their slots.
+    // Forget the series that are no longer present, such as those of ended runs, to make room for new series.
     for (const known of [this.#admitted, this.#refused])
       for (const key of known) if (!present.has(key)) known.delete(key);
     return this.#bound(this.#refused.size === 0 ? admitted : addUp(admitted), weightOf);
@@ -136,7 +136,7 @@ class SeriesBudget {
     }
     const combined = this.#combineRuns(readings);
     let excess = weight(combined) - this.#maxSeries;
-    // A run's gauges can be omitted without affecting any total. Those of the newest runs are omitted first, so that
+    // Omit per-run gauges until the limit is met, since that changes no total. Start with the newest runs, so that
     // older runs keep their series.
     return combined
       .reverse()
@@ -169,7 +169,7 @@ class SeriesBudget {
   }
 }
 
-/** A sum of quantiles or of unrelated gauges would mean nothing, so those that do not fit are omitted. */
+/** Returns false for quantiles and custom gauges. Their sum is meaningless, so they are omitted when over the limit. */
 function isSummable({ labels, type, isCustom }: Meter): boolean {
   return !labels.includes("quantile") && !(isCustom && type === "gauge");
 }

@@ -7,7 +7,7 @@ import { type Label, labelValue } from "./reading.ts";
 
 export type CustomType = "counter" | "gauge" | "rate" | "trend";
 
-/** The type is part of the name, so that the gauge `x_total` and the counter `x` stay apart. */
+/** The metric's type is part of its exported name, so that the gauge `x_total` and the counter `x` do not collide. */
 const KINDS = {
   counter: { type: "counter", suffix: "_total", labels: [], help: "A custom counter" },
   gauge: { type: "gauge", suffix: "", labels: [], help: "The latest value of a custom gauge" },
@@ -15,7 +15,7 @@ const KINDS = {
   trend: { type: "histogram", suffix: "", labels: [], help: "A custom trend, in the unit in which it was recorded" },
 } as const;
 
-/** Mimir accepts 30 labels on a series, and a request has ten of ours. */
+/** Mimir accepts 30 labels per series, and a request series already has ten built-in labels. */
 const MAX_TAG_LABELS = 16;
 const MAX_NAME_LENGTH = 128;
 const VALID_NAME = new RegExp(`^\\w{1,${MAX_NAME_LENGTH}}$`);
@@ -31,7 +31,7 @@ export function overflowMeter({ type, labels }: Meter): Meter {
   return customMeter(OTHER, type === "histogram" ? "trend" : labels.includes("result") ? "rate" : type);
 }
 
-/** Returns the labels of a series' tags, other than the `known` ones, for which the meter has labels of its own. */
+/** Converts a series' tags to `tag_*` labels. It skips the `known` tags, which the meter already has labels for. */
 export function tagLabels(tags: readonly Tag[], known: ReadonlySet<string>): Label[] {
   return tags
     .filter(({ name, value }) => value !== "" && !known.has(name))
@@ -39,7 +39,7 @@ export function tagLabels(tags: readonly Tag[], known: ReadonlySet<string>): Lab
     .map(({ name, value }) => [`tag_${validName(name)}`, labelValue(value)]);
 }
 
-/** A name that has to be changed ends in a hash of the original, so that `a.b` and `a-b` stay apart. */
+/** Replaces invalid characters. A hash of the original name is then appended, so that `a.b` and `a-b` stay distinct. */
 function validName(name: string): string {
   if (VALID_NAME.test(name)) return name;
   const hash = createHash("sha256").update(name).digest("hex").slice(0, 8);

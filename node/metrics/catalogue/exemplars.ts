@@ -1,10 +1,10 @@
-// Attaches a run's sampled requests to the histograms of their durations, and lets an exporter send each only once.
+// Attaches traced requests to duration histograms as exemplars, and ensures that an exporter sends each only once.
 
 import { OTHER, type Series } from "../series/series.ts";
 import { RUN_METERS } from "./meters.ts";
 import { labelValue, type Reading, readingKey } from "./reading.ts";
 
-/** Where tags divide a request's durations among several histograms, the first one gets the exemplar. */
+/** Adds each traced request to its duration histogram. If tags split that histogram into several, the first is used. */
 export function withExemplars(readings: Reading[], series: readonly Series[]): Reading[] {
   for (const request of series.flatMap(({ value }) => (value.type === "traces" ? value.requests : []))) {
     const indexOf = (names: readonly string[]): number =>
@@ -22,7 +22,7 @@ export function withExemplars(readings: Reading[], series: readonly Series[]): R
   return readings;
 }
 
-/** Leaves each reading the exemplars that are later than those it had before, because Prometheus refuses any other. */
+/** Wraps `read` to keep only exemplars newer than those returned before, since Prometheus rejects out-of-order ones. */
 export function withNewExemplars(read: () => Reading[]): () => Reading[] {
   let latest = new Map<string, number>();
   return () => {

@@ -11,11 +11,11 @@ export interface Meter {
   /** The label names, in the order in which a reading lists their values. COMMON_LABELS are not included. */
   readonly labels: readonly string[];
   readonly help: string;
-  /** This is present for a metric that a run defines itself. Such a metric is not in the catalogue. */
+  /** True for a user-defined metric. User-defined metrics are not in the catalogue. */
   readonly isCustom?: true;
 }
 
-/** Every pushed series has these labels, unless their value is empty. On /metrics the scraper adds its own instead. */
+/** Every pushed series has these labels, unless their value is empty. /metrics omits them, as Prometheus adds labels. */
 export const COMMON_LABELS = ["job", "instance", "node", "zone"] as const;
 
 const RUN = ["run_id"] as const;
@@ -155,8 +155,8 @@ export const RUN_METERS = {
 } as const satisfies Readonly<Record<string, Meter>>;
 
 /**
- * These metrics are an agent's totals of a run. Each has the name of the metric that it adds up, with the prefix
- * `loadswarm_agent`, because the dashboards switch between the two by that prefix.
+ * An agent's totals for a run. Each is named like the detailed metric that it sums, but with the prefix
+ * `loadswarm_agent`, so that dashboards can switch between totals and details by changing the prefix.
  */
 export const TOTAL_METERS = {
   runStart: gauge("run_start_time_seconds", RUN, "Start time of a run since the Unix epoch"),

@@ -10,7 +10,7 @@ export interface Reading {
   readonly meter: Meter;
   /** The label values, in the order of the meter's label names. An empty string omits that label. */
   readonly labels: readonly string[];
-  /** These further labels come from the user's tags. */
+  /** Additional labels, made from the user's tags. */
   readonly tags?: readonly Label[];
   /**
    * The value is a number for a counter or gauge. For a histogram it is a sketch in milliseconds, or the sketch of a
@@ -19,7 +19,7 @@ export interface Reading {
   readonly value: number | SketchData;
   /** The time at which a counter or histogram started counting, in milliseconds since the Unix epoch. */
   readonly startMs: number;
-  /** These sampled requests are among the values of a histogram. */
+  /** Traced requests that were counted in this histogram, exported as its exemplars. */
   readonly exemplars?: readonly TracedRequest[] | undefined;
 }
 
@@ -34,7 +34,7 @@ export function labelValue(text: string): string {
 }
 
 export function readingKey(meter: Meter, labels: readonly string[], tags: readonly Label[] = []): string {
-  // A plan's names and a run's values may contain any character, so the parts are quoted.
+  // Use JSON for the key, because label values may contain any character, including any separator.
   return meter.name + JSON.stringify(tags.length === 0 ? labels : [labels, tags]);
 }
 

@@ -11,7 +11,7 @@ import { addUp, type Label, labelValue, type Reading, readingKey } from "./readi
 export interface RunNames {
   readonly run: string;
   readonly plan: string;
-  /** The scenarios are in the order of their totals. */
+  /** The scenario names, in the same order as the `ScenarioTotals`. */
   readonly scenarios: readonly string[];
 }
 
@@ -21,12 +21,12 @@ export interface RunNames {
  */
 export type Detail = "full" | "lean";
 
-/** In a larger swarm, metrics omit request and check names. One Prometheus easily holds 500 agents of 250 series. */
+/** Swarms above this size export no request or check names. One Prometheus easily holds 500 agents of 250 series. */
 export const LEAN_ABOVE_MEMBERS = 500;
 
 type Add = (meter: Meter, labels: readonly string[], value: number | SketchData, tags?: readonly Label[]) => void;
 
-/** Requests and checks have these tags by themselves. The catalogue has labels for them, or leaves them out. */
+/** The built-in tags of requests and checks. Unlike the user's tags, they are not exported as `tag_*` labels. */
 const BUILT_IN_TAGS = new Set(["scenario", "name", "protocol", "method", "status", "expected_response", "check"]);
 const SCENARIO_TAG = new Set(["scenario"]);
 const ERRORS: ReadonlySet<string> = new Set(ERROR_KINDS);
@@ -43,8 +43,8 @@ export function readingsOfRun(
   const { run } = names;
   const readings: Reading[] = [];
   const add: Add = (meter, labels, value, tags = []) => {
-    // A counter or histogram has no series until it counts something. The export then puts a zero before its first
-    // value. A custom counter may return to zero, and must not end there.
+    // Skip counters and histograms that are still empty; the exporter inserts a zero before their first value. Custom
+    // counters are kept at zero, because they can decrease to zero and their series must continue.
     const isZero = meter.type === "counter" && value === 0 && !meter.isCustom;
     if (typeof value === "number" ? isZero : value.index.length === 0) return;
     readings.push({
@@ -71,7 +71,7 @@ export function readingsOfRun(
     const phaseOf = detail === "full" ? name : "";
     PHASES.forEach((phase, p) => add(M.requestPhase, [phaseOf, phase], scenario.phases[p] ?? EMPTY_SKETCH));
   });
-  // Earlier readings get the places in an export first, so a large plan loses check names before anything else.
+  // The series limit admits readings in order. Checks come last, so a large plan loses its check names first.
   const isFull = detail === "full";
   addCustom(add, series, isFull);
   for (const one of series) addRequests(add, one, isFull);
@@ -84,7 +84,7 @@ function valueOf(tags: readonly Tag[], name: string): string {
   return tags.find((tag) => tag.name === name)?.value ?? "";
 }
 
-/** Requests without a response, and those whose status is not one of HTTP, have the class "none". */
+/** Returns the HTTP status class, such as "2xx", or "none" if there was no response or the status is not HTTP. */
 function statusClass(status: string): string {
   return /^[1-5]\d\d$/.test(status) ? `${status[0]}xx` : "none";
 }
@@ -122,7 +122,7 @@ function addChecks(add: Add, { metric, tags, value }: Series, isFull: boolean): 
 }
 
 function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
-  // Several gauges can end up with the same labels. The latest one stands for them, because their sum means nothing.
+  // Several gauges can end up with the same labels. Export only the latest, because their sum would be meaningless.
   const gauges = new Map<string, { atMs: number; add(): void }>();
   for (const { metric, tags, value } of series) {
     if (value.type === "requests" || value.type === "failures" || metric === CHECKS) continue;

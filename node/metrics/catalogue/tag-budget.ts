@@ -5,21 +5,21 @@ import { OTHER } from "../series/series.ts";
 import { addUp, type Label, type Reading, readingKey } from "./reading.ts";
 
 /**
- * Tags add at most this many series, which is half of what named series may take in a push. The first tags of each
- * untagged series are free, so constant tags cost nothing.
+ * Users' tags may add this many series, half of the budget for named series. The first tag combination of each series
+ * is not counted, so constant tags cost nothing.
  */
 export const MAX_TAG_SERIES = 400;
 
 interface Decision {
   readonly place: "free" | "paid" | "refused";
-  /** This is the highest value so far of a counter. */
+  /** For a counter, its highest value so far. */
   highest: number;
 }
 
-/** Decides once for each series whether it keeps its tags, so that no count moves from one series to another. */
+/** Decides only once whether each series keeps its tags, so that counts never move from one series to another. */
 export class TagBudget {
   #decisions = new Map<string, Decision>();
-  /** This is the number of readings whose tags the last call replaced, or which it omitted. */
+  /** The number of readings that the last call to `admit` omitted or whose tag values it replaced. */
   refused = 0;
 
   /** Returns the readings with `__other__` for the tag values that do not fit. Gauges cannot be summed, and are omitted. */
@@ -48,7 +48,7 @@ export class TagBudget {
       used += weightOf(one);
       return "paid";
     };
-    // The decisions on the series of ended runs are not carried over, which frees their places.
+    // Rebuild the map from the current readings, so that the series of ended runs stop using the budget.
     const decisions = new Map<string, Decision>();
     const exported = new Map<Reading, Reading>();
     this.refused = 0;
@@ -71,7 +71,7 @@ export class TagBudget {
   }
 }
 
-/** A user may add a negative amount to a counter, which a receiver would take for a restart. */
+/** Holds a counter at its highest value. Users can add negative amounts, which a receiver would take for a reset. */
 function neverFalling(reading: Reading, decision: Decision): Reading {
   if (reading.meter.type !== "counter") return reading;
   decision.highest = Math.max(decision.highest, reading.value as number);

@@ -16,7 +16,7 @@ const MAXIMA = new Map<Meter, Meter>([
   [M.generatorVerdict, T.generatorVerdict],
   [M.threadUtilization, T.threadUtilization],
 ]);
-/** These meters have a series for each scenario, request, check, phase or thread, and no graph of totals needs them. */
+/** The meters with a series per scenario, request, check, phase or thread. Graphs of totals do not need them. */
 export const DETAILED_METERS: ReadonlySet<Meter> = new Set([
   ...SUMS.keys(),
   ...MAXIMA.keys(),

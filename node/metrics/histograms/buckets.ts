@@ -4,10 +4,10 @@
 import { TREND_BUCKET_OF_ONE } from "../series/trend.ts";
 import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../sketch.ts";
 
-/** Sketches use this schema, so it is the finest resolution that can be exported. */
+/** The Prometheus histogram schema of our sketches (2^6 buckets per doubling), and so the finest that we can export. */
 export const FINEST = 6;
 
-/** `count[i]` values have a magnitude of at most 2^(index[i] / 64), and above the bound before. Indexes ascend. */
+/** The buckets of one sign, in ascending order. `count[i]` values fall in the bucket that ends at 2^(index[i] / 64). */
 export interface Side {
   readonly index: readonly number[];
   readonly count: readonly number[];
@@ -16,7 +16,7 @@ export interface Side {
 export interface Buckets {
   readonly positive: Side;
   readonly negative: Side;
-  /** `zeroCount` values have at most this magnitude. */
+  /** Values whose magnitude is at most `zeroThreshold` are counted in `zeroCount`. */
   readonly zeroThreshold: number;
   readonly zeroCount: number;
   readonly count: number;
@@ -26,8 +26,8 @@ export interface Buckets {
 }
 
 /**
- * Sketches count milliseconds and metrics count seconds. A factor of 1000 is 637.81 buckets at schema 6, so rounding to
- * 638 shifts every bucket by a fifth of its width, which is 0.2 % of its values.
+ * The shift of bucket indexes that converts milliseconds to seconds. A factor of 1000 is 637.81 buckets at schema 6, so
+ * rounding to 638 is off by a fifth of a bucket's width, or 0.2 % of a value.
  */
 const TO_SECONDS = -638;
 

@@ -7,7 +7,7 @@ import { BOUNDS, sketchCount, type SketchData } from "../sketch.ts";
 /** The upper bounds of the buckets in seconds range from a fast cache hit to a timeout. A +Inf bucket follows them. */
 export const CLASSIC_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 10, 30, 60] as const;
 
-/** The unit of a custom trend is unknown, so its bounds cover counts, sizes and milliseconds. There are as many. */
+/** Bounds for custom trends, whose unit is unknown: they suit counts, sizes and ms. Same length as `CLASSIC_BOUNDS`. */
 const TREND_BOUNDS = [0, 1, 5, 10, 50, 100, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000, 100_000] as const;
 
 /** A classic histogram has one series per bound, plus the +Inf bucket, the sum and the count. */
@@ -22,8 +22,8 @@ export function classicHistogram(
   const { index, count: counts } = sketch;
   let next = 0;
   let below = 0;
-  // A sketch bucket that straddles a bound shifts it by at most 1.1 %. Latencies in it count as above the bound. A
-  // trend's values count as below, because they are often whole numbers that equal it.
+  // A sketch bucket may straddle a bound, which causes an error of at most 1.1 %. Such a bucket counts as above the
+  // bound for latencies, but as below for custom trends, whose values are often whole numbers equal to the bound.
   const isBelow = (bucket: number, bound: number): boolean =>
     isTrend ? bucket <= trendBucketOf(bound) : BOUNDS[bucket]! <= bound * 1000;
   const buckets = (isTrend ? TREND_BOUNDS : CLASSIC_BOUNDS).map((bound) => {

@@ -18,7 +18,7 @@ export interface ExponentialHistogram extends DenseBuckets {
   readonly sum: number;
   readonly min: number;
   readonly max: number;
-  /** The inherited buckets are those of the positive values. */
+  /** The buckets of the negative values. The inherited `offset` and `counts` hold the positive values. */
   readonly negative: DenseBuckets;
 }
 
@@ -36,7 +36,7 @@ export function exponentialHistogram(sketch: SketchData, isTrend = false): Expon
   return { scale: FINEST - steps, zeroCount, count, sum, min, max, ...sides };
 }
 
-/** Prometheus indexes a bucket by its upper bound, and OpenTelemetry by its lower bound. Each step merges pairs. */
+/** Converts a Prometheus bucket index (by upper bound) to OpenTelemetry's (by lower bound), `steps` scales coarser. */
 function positionOf(index: number, steps: number): number {
   return (index - 1) >> steps;
 }

@@ -11,7 +11,7 @@ export interface NativeHistogram extends NativeBuckets {
   readonly count: number;
   /** The sum of latencies is in seconds. */
   readonly sum: number;
-  /** The inherited buckets are those of the positive values. These are absent if no value was negative. */
+  /** The buckets of the negative values, if any. The inherited `spans` and `deltas` hold the positive values. */
   readonly negative?: NativeBuckets;
 }
 

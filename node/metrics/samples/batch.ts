@@ -1,7 +1,7 @@
 // Encodes samples in batches that agents can pass on without reading them, and decodes them.
 //
-// A batch is the length of a header, the header as JSON, and then doubles. Each record has the index of its series, the
-// index of its metadata, its time and its value. A record of an HTTP request has the values of all its metrics instead.
+// A batch is the header's length, the JSON header, and then records made of doubles. A record holds a series index, a
+// metadata index, a time and a value. The record of an HTTP request holds one value for each of its metrics.
 
 import { type MetricType, NO_PAIRS, type Pairs, type SampleSeries, type SampleSink } from "./sample.ts";
 
@@ -13,19 +13,19 @@ export interface SampleBatch {
 }
 
 interface Header {
-  /** Identifies the load thread, which had `vus` active VUs when it wrote the batch. */
+  /** `source` identifies the load thread, and `vus` is its number of active VUs when it wrote the batch. */
   readonly source: string;
   readonly vus: number;
-  /** These are the texts of `seriesText`, and of metadata as JSON. */
+  /** The string table that records refer to by index. It holds results of `seriesText`, and metadata as JSON. */
   readonly texts: readonly string[];
 }
 
-/** These are the values of a request's record, in k6's order. The last one is NaN if no status is unexpected. */
+/** The timings in a request's record, in k6's order. One more value follows: `http_req_failed`, or NaN if unset. */
 const REQUEST_METRICS = ["duration", "blocked", "connecting", "tls_handshaking", "sending", "waiting", "receiving"];
 export const REQUEST_VALUES = REQUEST_METRICS.length + 1;
 
 const LENGTH_BYTES = 4;
-/** A decoder remembers this many series, and then starts afresh. It bounds the memory when every URL differs. */
+/** The decoder's cache is cleared when it holds this many series, which bounds memory if every URL is different. */
 const MAX_REMEMBERED = 5000;
 
 export function seriesText(
@@ -54,7 +54,7 @@ export class BatchDecoder {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const end = LENGTH_BYTES + buffer.readUInt32BE(0);
     const { source, vus, texts } = JSON.parse(buffer.toString("utf8", LENGTH_BYTES, end)) as Header;
-    // The copy is aligned for doubles.
+    // Copy the bytes, because a Float64Array needs 8-byte alignment.
     const numbers = new Float64Array(new Uint8Array(bytes.subarray(end)).buffer);
     const allSeries: (readonly SampleSeries[])[] = [];
     const allMetadata: Pairs[] = [];
@@ -95,7 +95,7 @@ function parseSeries(text: string): SampleSeries[] {
   ];
 }
 
-/** A batch comes from the process of a script, which is not trusted. */
+/** Coerces names and values to well-formed strings, because batches come from an untrusted script process. */
 function checked(pairs: Pairs): Pairs {
   return pairs.map(([name, value]) => [String(name).toWellFormed(), String(value).toWellFormed()]);
 }

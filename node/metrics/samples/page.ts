@@ -1,4 +1,4 @@
-// Defines how a command reads the samples that one agent keeps for it.
+// Defines the pages in which a CLI command fetches the samples that an agent has buffered.
 
 import * as v from "valibot";
 
@@ -26,7 +26,7 @@ const PAGE = v.object({
   isLast: v.boolean(),
 });
 
-/** Throws unless what another process has sent is a page. `BatchDecoder` checks what is inside the batches. */
+/** Validates a page received from another process, and throws if it is invalid. `BatchDecoder` checks the batches. */
 export function readSamplePage(value: unknown): SamplePage {
   const read = v.safeParse(PAGE, value, { abortEarly: true });
   if (read.success) return read.output;
@@ -35,6 +35,6 @@ export function readSamplePage(value: unknown): SamplePage {
 
 export interface SampleSource {
   members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
-  /** `isOver` tells the agent that the run has ended, so that it does not wait for the command when it leaves. */
+  /** Fetches a page. `isOver` tells the agent that the run has ended, so that it need not wait for more reads to exit. */
   read(member: string, after: number, isOver: boolean): Promise<SamplePage>;
 }

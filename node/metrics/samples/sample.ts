@@ -1,5 +1,5 @@
-// Defines a sample as k6 has it: one value of one metric, with its time and its tags. Results do not keep samples, so
-// they exist only while something reads them.
+// Defines a sample as in k6: one value of one metric, with its time and its tags. A run's results contain no samples,
+// so samples are produced only while an output consumes them.
 
 export type MetricType = "counter" | "gauge" | "rate" | "trend";
 
@@ -16,8 +16,8 @@ export interface SampleSeries {
 
 export interface SampleSink {
   /**
-   * Samples of one series mostly come with the same object, so a sink may cache by it. `atMs` counts from the Unix
-   * epoch. Metadata describes one sample, and is no part of its series.
+   * Samples of one series usually pass the same `series` object, so a sink may use it as a cache key. `atMs` is a Unix
+   * time. `metadata` belongs to this one sample and does not identify the series.
    */
   add(series: SampleSeries, atMs: number, value: number, metadata: Pairs): void;
 }

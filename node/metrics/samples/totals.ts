@@ -21,7 +21,7 @@ export class Total {
   min = Number.POSITIVE_INFINITY;
   max = Number.NEGATIVE_INFINITY;
   last = 0;
-  /** A trend counts its values by the bucket that its `Totals` gives them. */
+  /** For a trend, the number of values in each bucket, as assigned by `TotalsOptions.bucketOf`. */
   readonly buckets = new Map<number, number>();
 
   constructor(series: SampleSeries, startMs: number, number: number) {
@@ -30,14 +30,14 @@ export class Total {
     this.startMs = startMs;
   }
 
-  /** This is valid only if the buckets are the default ones. */
+  /** Returns a trend's sketch. This is valid only if the default `bucketOf` was used. */
   sketch(): SketchData {
     return trendSketch(this.buckets, this.sum, this.min, this.max);
   }
 }
 
 export interface TotalsOptions {
-  /** Further series are added up with `__other__` for most of their tags, and beyond twice as many, without tags. */
+  /** Beyond this many series, most tag values become `__other__`. Beyond twice as many, new series lose all tags. */
   readonly maxSeries: number;
   /** If true, the times of trends are converted to seconds. */
   readonly inSeconds: boolean;
@@ -47,7 +47,7 @@ export interface TotalsOptions {
 export class Totals implements SampleSink {
   /** The samples that are added next belong to this run. */
   run = "";
-  /** This is true once a series has not fitted. */
+  /** True once a series has been merged into another because of `maxSeries`. */
   hasOverflowed = false;
   readonly #options: Required<TotalsOptions>;
   readonly #byKey = new Map<string, Total>();
@@ -79,7 +79,7 @@ export class Totals implements SampleSink {
     return [...this.#byKey.values()];
   }
 
-  /** Drops the series that no other run has added to since this one did. */
+  /** Drops the series whose latest sample came from `run`. */
   forget(run: string): void {
     for (const [key, total] of this.#byKey) if (total.run === run) this.#byKey.delete(key);
     this.#bySeries = new WeakMap();
@@ -88,7 +88,7 @@ export class Totals implements SampleSink {
 
   #totalOf(series: SampleSeries, atMs: number): Total {
     const { maxSeries } = this.#options;
-    // Prometheus and OpenTelemetry take an empty value for an absent one.
+    // Drop empty tags, because Prometheus and OpenTelemetry treat an empty value as an absent label.
     const own = series.tags.filter(([, value]) => value !== "");
     const folded = own.map(([name, value]) => [name, KEPT_TAGS.has(name) ? value : OTHER] as const);
     const limits = [maxSeries, 2 * maxSeries, Number.POSITIVE_INFINITY];

@@ -1,8 +1,8 @@
-// Adds up the VUs that load threads report with their batches, and makes k6's samples `vus` and `vus_max` of them.
+// Sums the VU counts in the load threads' batches, and emits the sum as k6's `vus` and `vus_max` samples.
 
 import { NO_PAIRS, type Pairs, type SampleSeries, type SampleSink } from "./sample.ts";
 
-/** A thread with VUs writes a batch every second. After this silence it has crashed, or its agent is gone. */
+/** A thread with VUs writes a batch every second. One that is silent for this long has crashed or lost its agent. */
 const FORGET_AFTER_MS = 10_000;
 
 export class VuGauges {

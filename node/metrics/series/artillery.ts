@@ -1,9 +1,9 @@
-// Names the series from which the report of an Artillery file is made.
+// Defines the series from which the report of an Artillery test is built.
 
 import type { SketchData } from "../sketch.ts";
 import { INTERNAL_PREFIX } from "./series.ts";
 
-/** A file with JavaScript records Artillery's metrics in these series, whose tag `ARTILLERY_NAME` has Artillery's name. */
+/** Artillery tests with JavaScript record their metrics in these series. The tag `ARTILLERY_NAME` names the metric. */
 export const ARTILLERY_SERIES = {
   counter: `${INTERNAL_PREFIX}artillery.counter`,
   rate: `${INTERNAL_PREFIX}artillery.rate`,
@@ -11,14 +11,14 @@ export const ARTILLERY_SERIES = {
 } as const;
 export const ARTILLERY_NAME = "metric";
 
-/** A file without JavaScript gives its requests this tag if the report is wanted. It has the name of the endpoint. */
+/** The tag with a request's endpoint name. Artillery tests without JavaScript set it if a report is requested. */
 export const ARTILLERY_ENDPOINT = "artillery_endpoint";
 
 /** These are the totals of a run so far, under Artillery's names. */
 export interface ArtilleryTotals {
   counters: Record<string, number>;
-  /** Artillery's rates are events per second. These are the numbers of the events. */
+  /** The event count of each rate metric. Artillery reports these as events per second. */
   rates: Record<string, number>;
-  /** The buckets are those of a trend. */
+  /** These sketches use the buckets of trend.ts, not latency buckets. */
   histograms: Record<string, SketchData>;
 }

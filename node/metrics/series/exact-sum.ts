@@ -21,7 +21,7 @@ const EXACT = /^-?[1-9a-f][0-9a-f]{0,543}p-?\d{1,4}$/;
 
 const view = new DataView(new ArrayBuffer(8));
 
-/** Returns the nearest finite number. NaN and the negative zero become 0, so that equal results have one form. */
+/** Clamps a value to the finite range. NaN and -0 become 0, so that equal results are represented equally. */
 export function finite(value: number): number {
   return Math.max(-Number.MAX_VALUE, Math.min(Number.MAX_VALUE, value)) || 0;
 }
@@ -59,14 +59,14 @@ function scaled({ sum, exact }: ExactSum): Scaled {
   return [sum < 0 ? -magnitude : magnitude, MIN_EXPONENT + Math.max(0, biased - 1)];
 }
 
-/** Returns the one form that a value has, whichever additions led to it. */
+/** Normalises a value, so that equal sums have the same representation whatever the order of their additions. */
 function rounded([value, valueExponent]: Scaled): ExactSum {
   if (value === 0n) return { sum: 0 };
   const zeros = bitLength(value & -value) - 1;
   const mantissa = value >> BigInt(zeros);
   const exponent = valueExponent + zeros;
   const bits = bitLength(mantissa);
-  // A long mantissa is shortened so that it converts to a finite number. Its last bit stays set to break ties.
+  // Cut the mantissa to 64 bits, so that it converts to a finite number. The last bit is set to round ties correctly.
   const cut = Math.max(0, bits - 64);
   const sum = Number((mantissa >> BigInt(cut)) | 1n) * 2 ** (exponent + cut);
   if (bits <= 53 && Number.isFinite(sum)) return { sum };

@@ -1,13 +1,13 @@
-// Sums the series whose tags the plan does not name, for readers that cannot show them all. Totals and thresholds are the
-// same with and without folding, because every tag that they select by is reserved.
+// Folds (sums) series that differ only in tag values that are not in the plan, for readers that cannot show them all.
+// Folding changes no total or threshold, because the tags that those select by are reserved and keep their values.
 
 import { compareSeries, foldedKey, isEvictable, sortSeries } from "./merge.ts";
 import { OTHER, type Series, type SeriesKey, type Tag } from "./series.ts";
 
-/** Up to this many series are not worth folding. With more, small tests would get their live tables less often. */
+/** Lists of up to this many series are not folded. Folding makes the live tables of a test update less often. */
 export const MAX_UNFOLDED = 100;
 
-/** A change costs the sum of one chunk, and every result costs the sum of all chunks' sums. */
+/** Series are summed in cached chunks of this size, so a change re-sums only its chunk and then the chunks' sums. */
 const CHUNK_SERIES = 64;
 
 interface Chunk {
@@ -15,12 +15,12 @@ interface Chunk {
   readonly sums: readonly Series[];
 }
 
-/** Failures keep their names and reasons, which live displays show and which have a small budget of their own. */
+/** Failures are never folded, because live displays show their names and reasons, and they have their own small limit. */
 export function isFoldable(series: Series): boolean {
   return series.value.type !== "failures" && isEvictable(series);
 }
 
-/** Returns a folding that keeps the first values of each tag, so that a series never changes its folded key. */
+/** Returns a `Folding` that keeps each tag's first `maxValues` values. A series thus always folds to the same key. */
 export function foldingBeyond(maxValues: number): Folding {
   const kept = new Map<string, Set<string>>();
   const isKept = ({ name, value, isReserved }: Tag): boolean => {
@@ -34,7 +34,7 @@ export function foldingBeyond(maxValues: number): Folding {
   });
 }
 
-/** Folds successive versions of one sorted list. It reads only the series that are other objects than last time. */
+/** Folds successive versions of a sorted list of series. It reprocesses only the series objects that were replaced. */
 export class Folding {
   readonly #maxUnfolded: number;
   readonly #keyOf: (series: Series) => SeriesKey | null;
@@ -43,7 +43,7 @@ export class Folding {
   readonly #unfoldable = new Set<Series>();
   readonly #chunks = new Set<Chunk>();
   readonly #chunkOf = new Map<Series, Chunk>();
-  /** These series are too few for another chunk. */
+  /** The foldable series that are not in a chunk, because there are too few of them to fill one. */
   readonly #loose = new Set<Series>();
 
   /** `keyOf` returns the key under which a series is summed, or null if it stays as it is. */
@@ -52,12 +52,12 @@ export class Folding {
     this.#keyOf = keyOf;
   }
 
-  /** This many series of the last list were foldable. */
+  /** Returns the number of foldable series in the last list passed to `of`. */
   get count(): number {
     return this.#chunkOf.size + this.#loose.size;
   }
 
-  /** Returns the list itself if it has few foldable series. */
+  /** Returns the folded list, or `list` itself if it has at most `maxUnfolded` foldable series. */
   of(list: readonly Series[]): readonly Series[] {
     if (list === this.#list) return this.#folded;
     for (const series of this.#replace(list)) (this.#keyOf(series) ? this.#loose : this.#unfoldable).add(series);
@@ -93,7 +93,7 @@ export class Folding {
     return added;
   }
 
-  /** Nothing can be taken out of a sum, so the other members of the chunk are summed again. */
+  /** Removes a series. It cannot be subtracted from its chunk's sum, so the chunk is dissolved and summed again later. */
   #remove(series: Series): void {
     const chunk = this.#chunkOf.get(series);
     if (chunk !== undefined) this.#chunks.delete(chunk);

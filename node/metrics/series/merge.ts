@@ -1,7 +1,7 @@
-// Merges lists of series by key and bounds their number. The result is the same in any order and grouping.
+// Merges lists of series by key and limits their number. The merge is commutative and associative.
 //
-// That holds for overflow too, because a series is evicted only for the series that precede it in a fixed order. What a
-// partial merge evicts, the complete merge would evict as well.
+// This is true even at the limit, because series are kept in a fixed sort order and only the last ones are evicted. Any
+// series that a partial merge evicts would also be evicted by the complete merge.
 
 import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
@@ -22,8 +22,8 @@ import {
 import { keptTraces } from "./traces.ts";
 
 /**
- * Returns a text that identifies a key, and that sorts as the key does. Whether a tag is reserved is part of the key:
- * otherwise a series could be evicted by one merge and turn out to be reserved in the next.
+ * Returns a string that identifies a series key and sorts in the same order. It includes each tag's `isReserved`,
+ * because otherwise one merge could evict a series that the next merge finds to be reserved.
  */
 export function keyOf({ metric, tags }: SeriesKey): string {
   let text = escaped(metric);
@@ -36,12 +36,12 @@ function escaped(text: string): string {
   return text.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");
 }
 
-/** Returns the key under which a series is summed when it overflows. */
+/** Returns the key into which a series is summed when it exceeds the limit: all unreserved tags become `OTHER`. */
 export function foldedKey({ metric, tags }: SeriesKey): SeriesKey {
   return { metric, tags: tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: OTHER })) };
 }
 
-/** Returns true if a key differs from its folded key, and so counts against a budget. */
+/** Returns true if a key has an unreserved tag that is not `OTHER`. Only such series count towards the limits. */
 export function isEvictable({ tags }: SeriesKey): boolean {
   for (const { isReserved, value } of tags) if (!isReserved && value !== OTHER) return true;
   return false;
@@ -95,8 +95,8 @@ export function union(a: readonly Series[], b: readonly Series[], combine = sumO
 }
 
 /**
- * Returns the first position from `from` on whose series does not precede the given one. The search gallops, so its cost
- * is the logarithm of the distance. Comparisons are costly, since most of them miss the processor's cache.
+ * Returns the first index at or after `from` whose series does not sort before `series`. It uses galloping search to
+ * minimise comparisons, which are costly because most of them miss the CPU cache.
  */
 export function positionOf(sorted: readonly Series[], series: Series, from = 0): number {
   let low = from;
@@ -122,7 +122,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   const fits = (series: Series): boolean => {
     if (series.value.type !== "failures") return others++ < MAX_SERIES;
     if (reasons === MAX_REASONS) return false;
-    // The name of a script's request is not reserved, so folding all tags would make all its requests one step.
+    // Identify the step by all tags but `reason`. `foldedKey` would drop a script's request names, merging its steps.
     const step = keyOf({ metric: series.metric, tags: series.tags.filter(({ name }) => name !== "reason") });
     const before = reasonsByStep.get(step) ?? 0;
     if (before === MAX_REASONS_PER_STEP) return false;
@@ -137,7 +137,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   return withBoundedSamples(folded.length === 0 ? kept : union(kept, sortSeries(folded)));
 }
 
-/** Removes the samples of all but the first failures that cannot be evicted. `MAX_REASONS` bounds the other samples. */
+/** Keeps the samples of only the first `MAX_SAMPLES` non-evictable failures. `MAX_REASONS` limits the other samples. */
 export function withBoundedSamples(sorted: Series[]): Series[] {
   let seen = 0;
   return sorted.map((series) => {
@@ -151,7 +151,7 @@ function sumOf(a: Series, b: Series): Series {
   return { metric: a.metric, tags: a.tags, value: mergeValues(a.value, b.value) };
 }
 
-/** It adds halves, because adding one series after the other would copy the growing sketches for each of them. */
+/** Sums a range by recursive halving, because adding series one by one would copy the growing sketches each time. */
 function sumOfRange(list: readonly Series[], from: number, to: number): Series {
   const middle = (from + to) >>> 1;
   return middle === from ? list[from]! : sumOf(sumOfRange(list, from, middle), sumOfRange(list, middle, to));
@@ -200,7 +200,7 @@ function mergeTrends(a: Trend, b: Trend): Trend {
 
 function mergeRequests(a: Requests, b: Requests): Requests {
   const duration = mergePacked(a.duration, b.duration);
-  // Only the first request of an iteration can start late, so most series share one sketch between these two fields.
+  // `latency` differs from `duration` only for an iteration's first request, so most series share one sketch for both.
   const isShared = a.latency === a.duration && b.latency === b.duration;
   return {
     type: "requests",

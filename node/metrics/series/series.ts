@@ -1,5 +1,5 @@
-// Defines a series: one metric with one set of tags, and what was recorded for it. Series are merged by key, so
-// threads and agents need not agree on any numbering. The results over time are a different thing (`Point`).
+// Defines a series: one metric with one set of tags, and what was recorded for it. Series are merged by key, so threads
+// and agents need not agree on any numbering. This is not a time series; for that, see `Point`.
 
 import type { SketchData } from "../sketch.ts";
 import type { ExactSum } from "./exact-sum.ts";
@@ -9,8 +9,8 @@ export interface Tag {
   readonly name: string;
   readonly value: string;
   /**
-   * A reserved tag keeps its value when its series overflows, while the other tags become `OTHER`. Values that stand in
-   * the plan or in a threshold's selector are reserved, so that overflow never changes a step's totals or a verdict.
+   * When a run has too many series, reserved tags keep their values and other tags become `OTHER`. Values that appear
+   * in the plan or in a threshold's selector are reserved, so the limit never changes a step's totals or a verdict.
    */
   readonly isReserved: boolean;
 }
@@ -28,15 +28,15 @@ export const OTHER = "__other__";
 export const MAX_SERIES = 5000;
 
 /**
- * A run keeps this many failure reasons, apart from `MAX_SERIES`. A further failure keeps its step, status and kind, and
- * its reason becomes `OTHER`.
+ * A run keeps this many failure reasons, in addition to `MAX_SERIES`. Further failures keep their step, status and
+ * kind, but their reason becomes `OTHER`.
  */
 export const MAX_REASONS = 500;
 
-/** One step keeps this many reasons for each status and kind, so that ids in its messages leave room for other steps. */
+/** The limit on reasons per step, status and kind, so that one step's unique messages cannot use up `MAX_REASONS`. */
 export const MAX_REASONS_PER_STEP = 10;
 
-/** Of the failures whose reason is reserved or `OTHER`, this many keep their sample. Each adds to every full report. */
+/** At most this many failures with a reserved or `OTHER` reason keep a sample, as samples enlarge every full report. */
 export const MAX_SAMPLES = 500;
 
 /** A series has at most this many tags. Further ones are not sent to other agents. */
@@ -64,10 +64,10 @@ export interface Rate {
   readonly total: number;
 }
 
-/** A trend takes any finite value. Its sketch has the same resolution as a latency's, over a wider range of indexes. */
+/** A trend accepts any finite value. Its sketch has the resolution of a latency sketch, but a wider range. */
 export interface Trend {
   readonly type: "trend";
-  /** Its buckets are those of trend.ts, so quantiles are read with `trendQuantile`. */
+  /** This sketch uses the buckets of trend.ts, so read its quantiles with `trendQuantile`. */
   readonly sketch: SketchData;
   /** This is the unrounded form of `sketch.sum`, as in `ExactSum`. */
   readonly exact?: string;
@@ -93,9 +93,12 @@ export interface Requests {
 export interface Failures {
   readonly type: "failures";
   readonly count: number;
-  /** This is the masked start of one response body, or one actual value of a check. A merge keeps the least text that is not empty. */
+  /**
+   * An example: the start of a response body with secrets masked, or a check's actual value. A merge keeps the
+   * non-empty text that sorts first.
+   */
   readonly sample: string;
-  /** This is the trace of one sampled request that failed in this way. A merge keeps the least id. */
+  /** The trace id of one sampled request that failed in this way. A merge keeps the id that sorts first. */
   readonly traceId?: string;
 }
 
@@ -118,7 +121,7 @@ export interface Series extends SeriesKey {
  */
 export const REQUESTS = "http_reqs";
 
-/** This metric is a rate. Its tags are those of its step, without `status` and `expected_response`, and `check`. */
+/** A rate metric. It has the tag `check`, plus its step's tags except `status` and `expected_response`. */
 export const CHECKS = "checks";
 
 /**
@@ -129,14 +132,14 @@ export const CHECKS = "checks";
 export const FAILURES = "failures";
 
 /**
- * Failures of these kinds count iterations that ended early, each once, and have the status "0". For "exception" the
- * name is the script's function, for "iteration_failed" the step whose check or capture failed, and for
- * "data_exhausted" the `unique` table that ran out.
+ * Failure kinds that count iterations that ended early. Each iteration counts once, with the status "0". The `name` tag
+ * is the script's function for "exception", the step whose check or capture failed for "iteration_failed", and the
+ * `unique` table that ran out for "data_exhausted".
  */
 export const ITERATION_FAILURES = ["exception", "iteration_failed", "data_exhausted"] as const;
 export type IterationFailure = (typeof ITERATION_FAILURES)[number];
 
-/** The metrics with this prefix carry facts for the summary. No custom metric can have such a name. */
+/** The prefix of internal metrics, which carry data for the summary. No custom metric can have such a name. */
 export const INTERNAL_PREFIX = "loadswarm.";
 
 export const TRACES = "loadswarm.traces";
@@ -144,22 +147,22 @@ export const TRACES = "loadswarm.traces";
 /** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
 export const SCRAPES = "loadswarm.scrapes";
 
-/** These gauges hold what was scraped. For each, a trend of all its values has the same name after `INTERNAL_PREFIX`. */
+/** Gauges for the target's scraped CPU and memory. Each is also recorded as a trend named `INTERNAL_PREFIX` + name. */
 export const TARGET_CPU = "target_cpu";
 export const TARGET_MEMORY = "target_memory";
 
 /** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
 export const REFUSED_HOSTS = "loadswarm.refused_hosts";
 
-/** This counter has the tag `origin`, and tells where a script has sent load. A summary names this many of them. */
+/** A counter whose tag `origin` shows where a script has sent load. A summary lists up to `MAX_ORIGINS` origins. */
 export const ORIGINS = "loadswarm.origins";
 export const MAX_ORIGINS = 20;
 
-/** This counter has the tag `name`, and lists the variables that a test has read and not found, up to this many. */
+/** A counter whose tag `name` lists the unset variables that a test has read, up to `MAX_UNSET_VARIABLES` of them. */
 export const UNSET_VARIABLES = "loadswarm.unset_variables";
 export const MAX_UNSET_VARIABLES = 100;
 
-/** This trend has the most that each delayed response can have waited for a thread in which a script computed. */
+/** A trend of the longest time that each response may have waited to be read while a script blocked its thread. */
 export const READ_DELAY = "loadswarm.read_delay";
 
 /** This trend has the tags `scenario` and `group`, and the user's own. */
@@ -168,10 +171,10 @@ export const GROUP_DURATION = "group_duration";
 /** This counter has the tag `scenario`. It counts the VUs that moved to another thread or agent and started afresh. */
 export const VUS_MOVED = "vus_moved";
 
-/** A sample has at most this many bytes of UTF-8. */
+/** The maximum size of `Failures.sample` in UTF-8 bytes. */
 export const MAX_SAMPLE_BYTES = 256;
 
-/** A failure of this kind counts load threads that crashed or had to be ended, and no requests. */
+/** This failure kind counts load threads that crashed or had to be terminated. It does not count requests. */
 export const THREAD_CRASH = "thread_crash";
-/** A failure of this kind counts the child processes of a test that ended under load. The name says whose they were. */
+/** This failure kind counts a test's child processes that exited mid-run. The `name` tag says whose process it was. */
 export const PROCESS_CRASH = "process_crash";

@@ -14,12 +14,12 @@ export interface TracedRequest {
   readonly member: string;
 }
 
-/** A summary lists this many requests. Each adds about 150 bytes to an agent's reports. */
+/** A summary lists this many of the slowest traced requests. Each adds about 150 bytes to an agent's reports. */
 export const MAX_SLOWEST = 10;
 
-/** The slowest request of each such window becomes an exemplar. Shorter windows fill Prometheus's exemplar buffer sooner. */
+/** The slowest request in each window of this length becomes an exemplar. Shorter ones fill Prometheus's buffer sooner. */
 const WINDOW_MS = 5000;
-/** This many windows are kept. With pushes that are further apart, the earlier windows have no exemplar. */
+/** The number of recent windows whose exemplars are kept. If pushes are further apart, older exemplars are lost. */
 export const WINDOWS = 12;
 
 export const TRACE_ID = /^[\da-f]{32}$/;
@@ -42,7 +42,7 @@ export function keptTraces(all: readonly TracedRequest[]): TracedRequest[] {
   });
 }
 
-/** A test that sets the header itself may use one id for several requests. */
+/** Identifies a request. The trace id is not enough, because a test that sets `traceparent` itself may reuse an id. */
 function keyOf({ traceId, member, durationMs, endMs, name }: TracedRequest): string {
   return `${traceId} ${member} ${durationMs} ${endMs} ${name}`;
 }

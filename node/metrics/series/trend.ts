@@ -8,10 +8,10 @@ import { finite } from "./exact-sum.ts";
 
 const PER_OCTAVE = 64;
 
-/** This bucket ends at 1. Subtracting it from a positive bucket gives the index in a Prometheus histogram of schema 6. */
+/** The bucket whose upper bound is 1. A positive bucket minus this is its index in a schema 6 Prometheus histogram. */
 export const TREND_BUCKET_OF_ONE = 1074 * PER_OCTAVE + 1;
 
-/** The buckets of a trend lie between the negative of this number and the number itself. */
+/** A trend's bucket indexes range from `-MAX_TREND_BUCKET` to `MAX_TREND_BUCKET`. */
 export const MAX_TREND_BUCKET = TREND_BUCKET_OF_ONE + 1024 * PER_OCTAVE;
 
 const MIN_NORMAL = 2 ** -1022;
@@ -26,7 +26,7 @@ export function trendBucketOf(value: number): number {
   view.setFloat64(0, shift === 0 ? magnitude : magnitude * 2 ** 64);
   const high = view.getUint16(0);
   const octave = (high >>> 4) - 1023 - shift;
-  // With the exponent of 1, the value lies in [1, 2), where the table of the latency sketch applies.
+  // Replace the exponent to scale the value into [1, 2), so that the latency sketch's lookup table can be reused.
   view.setUint16(0, (high & 0xf) | 0x3ff0);
   const bucket = TREND_BUCKET_OF_ONE + octave * PER_OCTAVE + bucketOf(view.getFloat64(0)) + PROMETHEUS_OFFSET;
   return value < 0 ? -bucket : bucket;
@@ -68,6 +68,6 @@ export function trendValueOf(bucket: number): number {
   const octave = Math.floor(steps / PER_OCTAVE);
   const lower = BOUNDS[steps - octave * PER_OCTAVE - PROMETHEUS_OFFSET]!;
   const middle = (2 * lower) / (1 + 2 ** (-1 / PER_OCTAVE));
-  // The power is applied in two halves, because the lowest bucket begins below the smallest double.
+  // Multiply by 2^octave in two steps, because for the lowest bucket 2^octave alone would underflow to 0.
   return Math.sign(bucket) * middle * 2 ** (octave >> 1) * 2 ** (octave - (octave >> 1));
 }
