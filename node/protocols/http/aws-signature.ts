@@ -7,14 +7,14 @@ import type { AwsSigning } from "../../plan/types.ts";
 const BODY_HASH = "x-amz-content-sha256";
 const ADDED = ["x-amz-date", "x-amz-security-token", BODY_HASH, "authorization"];
 
-/** Signs all headers that the request has. `bodyHash` is used unless the request states one itself. */
+/** Signs the request with all of its headers. `bodyHash` is called unless the request has a `BODY_HASH` header. */
 export function signedForAws(request: PreparedRequest, settings: AwsSigning, bodyHash: () => string): PreparedRequest {
   const { region, service, accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken = "" } = settings;
   const own = new Map<string, string>();
   for (let i = 0; i + 1 < request.headers.length; i += 2)
     own.set(request.headers[i]!.toLowerCase(), request.headers[i + 1]!);
-  // Only S3 and OpenSearch Serverless want the hash in a header. The library gets it there in any case, because it
-  // cannot hash a body that is in pieces.
+  // Only S3 and OpenSearch Serverless need the body's hash sent as a header. `aws4` is always given that header,
+  // because it cannot hash a body that consists of several buffers.
   const sendsHash = service === "s3" || service === "aoss" || own.has(BODY_HASH);
   const unsigned = {
     method: request.method,
@@ -33,11 +33,11 @@ export function signedForAws(request: PreparedRequest, settings: AwsSigning, bod
     const name = written.toLowerCase();
     return ADDED.includes(name) && !own.has(name) && (name !== BODY_HASH || sendsHash) ? [name, String(value)] : [];
   });
-  // The library escapes the path and the query as AWS expects them, and the signature holds only for that form.
+  // Send the path and query as `aws4` escaped them, because the signature is only valid for that form.
   return { ...request, path: signed.path!, headers: [...request.headers, ...added] };
 }
 
-/** The signature covers the decoded path, so a percent sign that starts no UTF-8 character stands for itself. */
+/** Escapes percent signs that are not valid percent-encoded UTF-8, because signing has to decode the path. */
 function decodable(escapes: string): string {
   try {
     decodeURIComponent(escapes);

@@ -18,7 +18,7 @@ const OVER_BUDGET = errorDetail(
   `the bodies in flight exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
 );
 
-/** Returns the error of a response that exceeded a size limit. `body` holds what has been kept of it, if anything. */
+/** Returns the error for a response that exceeded a size limit. `body` is the part buffered so far, if any. */
 export function sizeErrorOf(body: KeptBody | null): ErrorDetail {
   return body?.isOverBudget === true ? OVER_BUDGET : TOO_LARGE_TO_KEEP;
 }
@@ -38,7 +38,7 @@ export class KeptBody {
   #memory: Buffer = NOTHING;
   #length = 0;
 
-  /** The memory of a borrowed body comes from the spare buffers, and `recycle` returns it there. */
+  /** With `isBorrowed`, the body takes its memory from the pool of spare buffers, and `recycle` gives it back. */
   constructor(isBorrowed = false) {
     this.#isBorrowed = isBorrowed;
   }
@@ -58,7 +58,7 @@ export class KeptBody {
     allocatedBytes -= this.#memory.length;
   }
 
-  /** Empties a borrowed body that has been released and read. */
+  /** Returns a borrowed body's memory to the spare buffers. Call this after `release`, once the body has been read. */
   recycle(): void {
     returnSpare(this.#memory);
     this.#memory = NOTHING;

@@ -86,7 +86,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return false;
   }
 
-  /** Records the time spent waiting for a free connection, then checks as `mayBegin` does that writing is allowed. */
+  /** Records the time spent waiting for a free connection, then returns the result of `mayBegin`. */
   resumeAfterWait(): boolean {
     this.setup = { blockedMs: monotonicMs() - this.startMs, connectingMs: 0, tlsMs: 0 };
     return this.mayBegin();
@@ -96,7 +96,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   succeed(endMs: number): void {
     if (!this.settle(null, endMs)) return;
     this.#sink.onSettled(this);
-    // The body of a redirect may still become the sample of a failure.
+    // Do not recycle the body of a redirect, because it is reported as a sample if following the redirect fails.
     if (this.request.borrowsBody === true && this.status < 300) this.#body?.recycle();
   }
 
@@ -125,7 +125,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return true;
   }
 
-  /** The largest response body that this request accepts, in bytes. Only the timeout ends one that is discarded. */
+  /** The size limit for the response body. A body that is discarded has none, so only the timeout bounds it. */
   protected get maxBodyBytes(): number {
     return this.request.keepBody ? MAX_KEPT_BODY_BYTES : Number.POSITIVE_INFINITY;
   }

@@ -1,5 +1,5 @@
-// Queues the requests to one origin that found no free connection. Each request gets a new connection in its turn, or
-// takes an existing one that becomes free first.
+// Queues the requests to one origin that found no free connection. Each request waits until a new connection may be
+// opened for it, or until an existing connection becomes free.
 
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
@@ -18,7 +18,7 @@ const THREAD_CLOCK: ThreadClock = { nowMs: monotonicMs, idleMs: () => performanc
 
 const alwaysFits = (): boolean => true;
 
-/** A TLS handshake. It counts against the limit until it ends or turns out to be waiting for the target. */
+/** A TLS handshake. It counts against `MAX_HANDSHAKES` until it ends or is found to be waiting for the target. */
 interface Handshake {
   readonly beganMs: number;
   /** The thread's total idle time when the handshake began. */

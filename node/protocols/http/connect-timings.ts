@@ -29,8 +29,8 @@ export class ConnectTimings {
   }
 
   /**
-   * Returns the setup phases of a request that started at `startMs` on a connection that became usable at `readyMs`.
-   * Waiting for the target's HTTP/2 SETTINGS counts as connecting.
+   * Returns the connection timings of a request that started at `startMs`. `readyMs` is when the connection became
+   * usable, so waiting for the target's HTTP/2 SETTINGS counts as connecting.
    */
   setupOf(startMs: number, readyMs: number): Setup {
     const fromMs = Math.max(this.#resolvedMs, this.#openedMs, startMs);

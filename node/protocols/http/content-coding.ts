@@ -24,7 +24,7 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map([
   ["zstd", unzstd],
 ]);
 
-/** Decompressing for a sample stops at this size. It is larger than a zstd block, which cannot be decoded in part. */
+/** The output limit when decompressing a sample. It must exceed a zstd block, which can only be decoded whole. */
 const MAX_START_BYTES = 256 * 1024;
 
 /**
@@ -50,7 +50,7 @@ export function decompressed(body: Buffer, coding: string | null): Buffer {
 export function decompressedStart(bytes: Buffer, coding: string | null): Buffer {
   if (coding === null) return bytes;
   const decoders = decodersOf(coding);
-  // zlib gives no output at all if there is too much of it, so a binary search finds a part that gives some.
+  // zlib throws if the output exceeds the limit, so binary-search for a prefix of the input whose output fits.
   let tooShort = 0;
   let tooLong = Math.min(bytes.length, MAX_START_BYTES) + 1;
   for (let length = tooLong - 1; length > tooShort; length = (tooShort + tooLong) >> 1) {

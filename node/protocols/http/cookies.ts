@@ -65,7 +65,7 @@ export class CookieJar implements Cookies {
   }
 }
 
-/** Returns the value that `set-cookie` values give a cookie: null if they delete it, and undefined if they lack it. */
+/** Returns the value that these `set-cookie` headers give cookie `name`: null if deleted, undefined if not set. */
 export function valueSetBy(values: readonly string[], name: string): string | null | undefined {
   for (const text of values.toReversed()) {
     const [pair = "", ...attributes] = text.split(";");

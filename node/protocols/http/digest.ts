@@ -9,7 +9,7 @@ type Asked = Pick<PreparedRequest, "method" | "path" | "body">;
 
 const HASHES: Readonly<Record<string, string>> = { MD5: "md5", "SHA-256": "sha256", "SHA-512-256": "sha512-256" };
 
-/** Returns the `authorization` for the first of the `www-authenticate` values that can be answered, or else null. */
+/** Returns the `authorization` header that answers the first supported `www-authenticate` challenge, or null. */
 export function answerDigest(challenges: readonly string[], credentials: Credentials, request: Asked): string | null {
   for (const challenge of challenges) {
     // One header may offer several schemes.

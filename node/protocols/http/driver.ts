@@ -37,7 +37,7 @@ export class HttpDriver implements Driver {
     return new RedirectChain(client, request, sink);
   }
 
-  /** Returns the client for these options and loads it if necessary, so an early call preloads the client. */
+  /** Returns the client that these options select, loading it on first use. Call this early to preload the client. */
   clientOf(http: Pick<HttpOptions, "client" | "version"> | undefined): Driver {
     if (http?.client === "undici") return (this.#undici ??= this.#loadUndici());
     return (http?.version ?? 1.1) === 1.1 ? this.#http1 : (this.#http2 ??= this.#loadHttp2());

@@ -1,5 +1,5 @@
-// Keeps requests off connections that the target is about to close for being idle, and recognises a request that was
-// lost to such a close all the same.
+// Avoids sending requests on idle connections that the target is about to close, and recognises requests that still
+// fail because of an idle timeout.
 
 import { type ErrorDetail, IDLE_CLOSE } from "../../engine/base/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
@@ -14,28 +14,28 @@ import {
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** What the connections of one pool have shown about the target's idle timeout. */
+/** The target's idle timeout, as estimated from the connections of one pool. */
 export class IdleTimeout {
-  /** The shortest idle time after which the target has closed a connection, unless that was disproved since. */
+  /** The shortest idle time after which the target closed a connection. Reset if a connection clearly outlives it. */
   learntMs = NEVER;
   /** The longest idle time that a connection is known to have survived. */
   survivedMs = 0;
   /** The shortest TCP handshake or wait for a response, which is an upper bound on the round-trip time. */
   roundTripMs = MAX_ROUND_TRIP_MS;
-  /** The time at which a request was last lost to a close that idleness does not explain. */
+  /** When a request last failed because the target closed a connection for a reason other than idleness. */
   resetMs = -NEVER;
   /**
-   * A connection that is left open although it is too old to be used. A restart of the target looks like an idle
-   * timeout too, and would otherwise make the pool open needless connections for the rest of the run.
+   * An unused idle connection that is kept open to verify `learntMs`. A restart of the target looks like an idle
+   * timeout, and without this check the pool would open needless connections for the rest of the run.
    */
   witness: IdleTracker | null = null;
 
-  /** Returns the idle time from which a connection is not used, if the target closes it after `timeoutMs`. */
+  /** Returns how long a connection may be idle and still be reused: the target's `timeoutMs` minus a safety margin. */
   limitOf(timeoutMs: number): number {
     return timeoutMs - Math.min(MAX_IDLE_MARGIN_MS, timeoutMs / 4 + this.roundTripMs);
   }
 
-  /** Discards the learnt timeout if a connection is still open after this much longer an idle time. */
+  /** Called when a connection is still open after `idleMs` of idleness. Discards `learntMs` if that is clearly less. */
   onOpenAfter(idleMs: number): void {
     if (!isClearlyLonger(idleMs, this.learntMs)) return;
     this.learntMs = NEVER;
@@ -55,11 +55,11 @@ function isClearlyLonger(idleMs: number, thanMs: number): boolean {
 
 const BUSY = 0;
 const IDLE = 1;
-/** A request has been written to the connection after it was idle, and no byte of a response has arrived. */
+/** The state of a previously idle connection between writing a request and receiving the first response byte. */
 const WOKEN = 2;
 const CLOSED = 3;
 
-/** Follows one connection in and out of idleness. All times are monotonic milliseconds. */
+/** Tracks when one connection is idle. All times are monotonic milliseconds. */
 export class IdleTracker {
   readonly #timeout: IdleTimeout;
   #state = BUSY;
@@ -102,13 +102,13 @@ export class IdleTracker {
     if (keepAliveSeconds >= 0) this.#announcedMs = keepAliveSeconds * 1000;
   }
 
-  /** Called when the connection is closed, and after `onLost` if the target closed it. */
+  /** Called when the connection is closed. If the target closed it, `onLost` must be called first. */
   onClosed(): void {
     this.#state = CLOSED;
     if (this.#timeout.witness === this) this.#timeout.witness = null;
   }
 
-  /** Returns true if the plan asks for the connection to stay open at this time. */
+  /** Returns true if the plan's `idleTimeout` has not yet elapsed, so the idle connection should stay open. */
   isWanted(nowMs: number): boolean {
     return nowMs - this.#sinceMs < this.#plannedMs;
   }
@@ -124,13 +124,13 @@ export class IdleTracker {
     return timeout.learntMs === NEVER;
   }
 
-  /** Returns true if this connection, which is not fresh, is to stay open and show when the target really closes it. */
+  /** Tries to make this stale connection the pool's `witness`. Returns true if it is, and so must stay open. */
   becomesWitness(): boolean {
     if (this.#state !== IDLE || this.#timeout.learntMs === NEVER) return false;
     return (this.#timeout.witness ??= this) === this;
   }
 
-  /** Learns from a close by the target, and returns the kind of error for the requests that were in flight. */
+  /** Updates the estimated timeout after the target closed the connection. Returns the error kind for its requests. */
   onLost(kind: ErrorKind, nowMs: number): ErrorKind {
     const state = this.#state;
     const timeout = this.#timeout;
@@ -149,12 +149,12 @@ export class IdleTracker {
     return kind;
   }
 
-  /** Works like `onLost`, but takes and returns an error. */
+  /** Calls `onLost`, and returns `IDLE_CLOSE` in place of `errorDetail` if an idle timeout caused the close. */
   errorOnLost(errorDetail: ErrorDetail, nowMs: number): ErrorDetail {
     return this.onLost(errorDetail.kind, nowMs) === "idle_close" ? IDLE_CLOSE : errorDetail;
   }
 
-  /** A close that crossed the request arrives within a round trip, and nothing else may speak against the target. */
+  /** Returns true if an idle timeout explains the close: it came within a round trip, and nothing contradicts that. */
   #isIdleClose(nowMs: number): boolean {
     const { roundTripMs, survivedMs, resetMs } = this.#timeout;
     const idleMs = this.#wokenMs - this.#sinceMs;

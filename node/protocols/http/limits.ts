@@ -64,42 +64,40 @@ export const HANDSHAKE_IDLE_MS = 25;
 export const HANDSHAKE_MS = 1000;
 
 /**
- * A connection is not used during the last quarter of the target's idle timeout plus a round trip, but at most for this
- * long. A smaller margin loses requests when either side stalls, and a larger one opens more connections.
+ * Caps the margin (a quarter of the target's idle timeout plus a round trip) in which a connection is no longer reused.
+ * A smaller margin loses requests when either side stalls, and a larger one opens more connections.
  */
 export const MAX_IDLE_MARGIN_MS = 1000;
 
 /**
- * A close after a shorter pause than this is never put down to an idle timeout. A lower value would excuse a target
- * that drops connections under load.
+ * A close is only attributed to an idle timeout if the connection was idle for at least this long. A lower value would
+ * hide the failures of a target that drops connections under load.
  */
 export const MIN_IDLE_MS = 150;
 
 /**
- * A close counts as having crossed a request if it arrives within a round trip plus this time, which allows for the
- * scheduling of both sides. A larger value would excuse a target that fails while it works on the request.
+ * A close can count as an idle timeout if it follows the request within a round trip plus this allowance for scheduling
+ * delays. A larger value would hide the failures of a target that closes while it handles the request.
  */
 export const IDLE_CLOSE_SLACK_MS = 25;
 
 /**
- * A longer measured round trip is put down to a stall of the thread. A higher limit would let such a stall excuse a
- * close that came late.
+ * Caps the estimated round-trip time, because a longer measurement probably means that the thread stalled. With a
+ * higher cap, a close that arrives long after the request could be mistaken for an idle timeout.
  */
 export const MAX_ROUND_TRIP_MS = 300;
 
 /**
- * After a request was lost to any other close, no loss is put down to an idle timeout for this long. A shorter time
- * would excuse some of the failures of a target that drops connections now and then.
+ * After a request fails from a close that was not an idle timeout, no close counts as an idle timeout for this long. A
+ * shorter time would hide some failures of a target that drops connections now and then.
  */
 export const RESET_MEMORY_MS = 10_000;
 
 /**
- * A supposed idle timeout is disproved by a connection that outlives it by a quarter, and by at least this time. A
- * lower value would mistake a late timer of the target for such proof.
+ * The estimated idle timeout is discarded if a connection outlives it by 25% and by at least this long. With a lower
+ * value, a timer that fires late on the target would discard a correct estimate.
  */
 export const MIN_OUTLIVED_MS = 250;
 
-/**
- * A client drops its empty pools once it has this many. A lower value forgets TLS sessions and idle timeouts sooner.
- */
+/** A client drops its empty pools once it has this many pools. Dropping one loses its TLS session and idle timeout. */
 export const MAX_POOLS = 256;

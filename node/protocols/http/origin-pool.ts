@@ -1,5 +1,5 @@
-// Holds what the HTTP/1.1 and HTTP/2 pools of one origin (scheme, host and port) have in common: opening, counting and
-// closing connections. Each of them decides which connection takes a request.
+// The base class of the HTTP/1.1 and HTTP/2 pools for one origin (scheme, host and port). It opens, counts and closes
+// connections, and the subclass decides which connection takes a request.
 
 import type { Renewable } from "../../engine/base/address-book.ts";
 import { Bag } from "../../engine/base/bag.ts";
@@ -34,12 +34,12 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
   protected free: Connection[] = [];
   protected isClosed = false;
   readonly #options: PoolOptions;
-  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  /** All open connections to the origin. The shared pool and the per-VU pools use the same list. */
   readonly #open: Bag<Connection>;
-  /** The connections of a VU's pool. It is null in the shared pool. */
+  /** The connections that belong to this per-VU pool, or null if this is the shared pool. */
   readonly #own: Set<Connection> | null;
 
-  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  /** Passing `shared` creates a per-VU pool, which has its own connections but reuses the shared pool's other state. */
   constructor(url: URL, options: PoolOptions, shared: OriginPool<Connection, Call> | null) {
     const { guard, readBuffer, route } = options;
     this.url = url;

@@ -1,5 +1,5 @@
 // Finds the connection pool for a request. Requests share a pool if they have the same origin, TLS server name and
-// connection settings, unless each VU is to have its own.
+// connection settings, unless the scenario asks for a pool per VU.
 
 import type { HttpOptions, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import type { Network } from "../../engine/base/network.ts";
@@ -11,7 +11,7 @@ import { hostHeaderOf, serverNameOf } from "./virtual-host.ts";
 
 const NO_OPTIONS: HttpOptions = {};
 
-/** Finds a pool by options, origin and `host` header as they are written, so that a request builds no key. */
+/** Finds a pool by options, origin and `host` header. Nested maps avoid building a key string for each request. */
 type Index<P> = WeakMap<HttpOptions, Map<string, Map<string | null, P>>>;
 
 export class Pools<P extends Pool & Divisible<P>> {
@@ -19,15 +19,15 @@ export class Pools<P extends Pool & Divisible<P>> {
   readonly #variantOf: (http: HttpOptions) => string;
   readonly #create: (origin: string, route: Route, http: HttpOptions) => P;
   readonly #pools = new Map<string, P>();
-  /** This index is for requests without a network. Each network has one of its own. */
+  /** The index for requests without `network` settings. `#networkIndexes` has a separate index for each `Network`. */
   #index: Index<P> = new WeakMap();
   #networkIndexes = new WeakMap<Network, Index<P>>();
-  /** Most requests use the pool of the one before them, and then need no lookup. */
+  /** Caches the last lookup, because most requests use the same pool as the previous request. */
   #latest: { origin: string; http: HttpOptions; host: string | null; network: Network | undefined; shared: P } | null =
     null;
   #sweepAtSize = MAX_POOLS;
 
-  /** `variantOf` returns a text that differs between options whose requests cannot share connections. */
+  /** `variantOf` turns options into a key. Requests only share connections if their keys are equal. */
   constructor(
     users: UserPools,
     variantOf: (http: HttpOptions) => string,
@@ -40,7 +40,7 @@ export class Pools<P extends Pool & Divisible<P>> {
 
   of(request: PreparedRequest, sink: Sink): P {
     const { origin, http = NO_OPTIONS, network } = request;
-    // Without TLS a connection is not tied to a name. The fifth character tells "https:" from "http:".
+    // The `host` header only affects the pool with TLS. `origin[4]` is "s" for "https:" but not for "http:".
     const host = origin[4] === "s" ? hostHeaderOf(request.headers) : null;
     let latest = this.#latest;
     if (
@@ -58,7 +58,7 @@ export class Pools<P extends Pool & Divisible<P>> {
     return pool === "shared" ? shared : this.#users.of(shared, sink, pool === "per-iteration");
   }
 
-  /** Returns the shared pools. Each of them also lists the connections of the VUs' pools that were made from it. */
+  /** Returns the shared pools. Their `connections()` include the connections of the per-VU pools. */
   all(): Iterable<P> {
     return this.#pools.values();
   }

@@ -22,7 +22,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   #sentBefore = 0;
   #receivedBefore = 0;
   #followed = 0;
-  /** The `authorization` with which the latest request answers a challenge. It holds for that request only. */
+  /** The `authorization` header that answers a 401 challenge. It is sent with the current request only. */
   #answer: string | null = null;
   #isFirst = true;
   #isOver = false;
@@ -72,7 +72,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     if ("reason" in next) return this.#finish(next);
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
     if (remainingMs <= 0) return this.#finish(OUT_OF_TIME);
-    // If the next request cannot be sent now, it is not sent later, so the page that was asked for never arrives.
+    // Fail the whole exchange if the next request may not be sent now, because it will not be sent later either.
     if (!this.sink.mayBegin()) return this.#finish(HELD_BACK);
     if (this.#answer === null) this.#followed++;
     this.#isFirst = false;
@@ -112,7 +112,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     };
     this.#sent = request.signer?.sign(unsigned) ?? unsigned;
     const call = this.#driver.send(this.#sent, this);
-    // The call is only kept if it did not already settle inside `send`.
+    // Keep the call for `abort`, unless it has already ended synchronously inside `send`.
     if (this.last === before) this.#call = call;
   }
 
@@ -131,7 +131,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
 
   #next(exchange: Exchange): PreparedRequest | ErrorDetail | null {
     const { signer } = this.#request;
-    // A second 401 means that the credentials are wrong, and is the result.
+    // Answer a challenge only once. A second 401 means that the credentials are wrong, and is reported.
     const isChallenge = signer !== undefined && exchange.status === 401 && this.#answer === null;
     this.#answer = isChallenge ? signer.answer(this.#request, exchange.values?.("www-authenticate") ?? []) : null;
     if (this.#answer !== null) return this.#request;
@@ -149,7 +149,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 }
 
-/** Adds the jar's cookies after the step's own, because all cookies must share one header (RFC 6265, 5.4). */
+/** Appends the jar's cookies to the step's `cookie` header, because only one such header is allowed (RFC 6265, 5.4). */
 function withCookie(headers: readonly string[], cookie: string): string[] {
   const all = [...headers];
   for (let i = 0; i + 1 < all.length; i += 2) {

@@ -25,7 +25,7 @@ export function isRedirect({ status }: Exchange): boolean {
   return REDIRECTS.has(status);
 }
 
-/** Returns the request that follows a redirect, or an error if it has no location within `origins`. */
+/** Returns the request that follows a redirect, or an error if `location` is missing, invalid or outside `origins`. */
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
@@ -59,8 +59,8 @@ export function redirected(
 }
 
 /**
- * A target redirects to the name in the `host` header, which stands for the address that was dialled. Returns the
- * origin at that address for such a URL, and null for any other.
+ * Handles a redirect to the host name in the request's `host` header, by returning the origin with the address that the
+ * request really connected to. Returns null if `url` names any other host.
  */
 function dialledOriginOf(url: URL, request: PreparedRequest): string | null {
   const site = siteUrlOf(request);

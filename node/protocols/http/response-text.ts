@@ -6,7 +6,7 @@ import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 
 const BAD_REQUEST = 400;
-/** From this status on, the start of the body is kept even if the step reads no bodies. */
+/** For this status and higher ones, the start of the body is kept as a sample even if the step discards bodies. */
 export const FIRST_SAMPLED_STATUS = 400;
 
 /** nginx, Go and Apache answer plain HTTP on a TLS port with status 400 and these words. */
@@ -18,7 +18,7 @@ let phrases: Readonly<Record<number, string | undefined>> | undefined;
 /** Returns the standard reason phrase. The target's own phrase is not used, because it may differ every time. */
 export function reasonOfStatus(status: number, bodyStart: Buffer): string {
   if (status === 0) return "no response";
-  // The module is loaded by the first failure, because the built-in clients have no other use for it.
+  // Load `node:http` only at the first failure, because the built-in clients do not otherwise need it.
   phrases ??= process.getBuiltinModule("node:http").STATUS_CODES;
   const phrase = phrases[status] ?? "Nonstandard Status";
   return status === BAD_REQUEST && saysTlsPort(bodyStart) ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
@@ -29,7 +29,7 @@ export function saysTlsPort(bytes: Buffer): boolean {
   return SAYS_TLS_PORT.test(bytes.toString("latin1", 0, SEARCHED_BYTES));
 }
 
-/** Returns `start` with as much of the next piece of a body as a sample needs. The bytes are copied. */
+/** Returns `start` followed by a copy of the next piece of the body, cut off at `SAMPLE_BYTES`. */
 export function extendedStart(start: Buffer, bytes: Buffer, from: number, to: number): Buffer {
   const length = Math.min(SAMPLE_BYTES, start.length + to - from);
   return length === start.length ? start : Buffer.concat([start, bytes.subarray(from, to)], length);

@@ -23,7 +23,7 @@ const ENCODERS: Readonly<Record<Coding, (bytes: Buffer) => Buffer>> = {
 
 let block: Buffer | undefined;
 
-/** The result is null if a credential needs a variable that has no value. */
+/** Applies a step's body options and signer to a request. Returns null if a credential uses an unset variable. */
 export type Finish<V> = (request: PreparedRequest, variables: V) => PreparedRequest | null;
 
 type Compile<V> = (text: string) => { render(variables: V): string | null };
@@ -60,10 +60,10 @@ function compileSigner<V>(
     const rendered = templates.map(([name, template]) => [name, template.render(variables)]);
     if (rendered.some(([, text]) => text === null)) return null;
     const values = Object.fromEntries(rendered) as AwsSigning & Record<"key" | "user" | "password", string>;
-    // S3 accepts a body without its hash, which would take seconds for a large one.
+    // Skip hashing a generated body for S3, which accepts unsigned payloads. A large body would take seconds.
     const hashOf = (body: Body | null): string =>
       sizeBytes !== undefined && values.service === "s3" ? "UNSIGNED-PAYLOAD" : sha256Of(body, "");
-    // A constant request is prepared before the run starts, which is the time to hash a large body.
+    // Hash the body now to cache the result. For a constant request, this happens before the run starts.
     if (hmac !== undefined) hmacOf(firstBody, values.key);
     if (aws !== undefined) hashOf(firstBody);
     return {
@@ -77,7 +77,7 @@ function compileSigner<V>(
   };
 }
 
-/** The function remembers its latest result, because a step often sends the same large body every time. */
+/** Returns a hash function that caches its last result, because a step often sends the same large body every time. */
 function bodyHasher(
   start: (key: string) => Hash | Hmac,
   encoding: "hex" | "base64" = "hex",
@@ -88,7 +88,7 @@ function bodyHasher(
     const hash = start(key);
     for (const piece of piecesOf(body)) hash.update(piece);
     const text = hash.digest(encoding);
-    // A redirect may drop the body, which must not displace the result for it.
+    // Do not cache the hash of a missing body, or a redirect that drops the body would evict the useful result.
     if (body !== null) latest = { body, key, text };
     return text;
   };

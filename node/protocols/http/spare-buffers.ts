@@ -1,14 +1,14 @@
-// Keeps the buffers of checked bodies for the next ones. V8 answers many new buffers with full garbage collections,
-// which cost more than the checks do.
+// Reuses the buffers that hold response bodies for checks. Allocating many new buffers makes V8 run full garbage
+// collections, which cost more than the checks do.
 
-/** Smaller buffers are cheap, because Node cuts many of them from one allocation. */
+/** Smaller buffers are not reused, because Node allocates them cheaply from its own pool. */
 const MIN_BYTES = 4096;
-/** A body beyond this size is rare, and its time on the wire outweighs its allocation. */
+/** Larger buffers are not reused, because such bodies are rare and take far longer to receive than to allocate. */
 const MAX_BYTES = 1024 * 1024;
-/** A thread keeps at most this much memory for bodies that may never come. */
+/** Limits the total size of the unused buffers that a thread keeps. */
 const MAX_TOTAL_BYTES = 8 * 1024 * 1024;
 
-/** The sizes are powers of two. */
+/** The unused buffers, keyed by their size, which is a power of two. */
 const spares = new Map<number, Buffer[]>();
 for (let size = MIN_BYTES; size <= MAX_BYTES; size *= 2) spares.set(size, []);
 let totalBytes = 0;
@@ -17,16 +17,16 @@ function isInRange(sizeBytes: number): boolean {
   return sizeBytes >= MIN_BYTES && sizeBytes <= MAX_BYTES;
 }
 
-/** Rounds a size up to one that spare buffers have, if it is in their range. */
+/** Rounds a size up to a power of two if it is between `MIN_BYTES` and `MAX_BYTES`. */
 export function spareSizeFor(sizeBytes: number): number {
   return isInRange(sizeBytes) ? 1 << (32 - Math.clz32(sizeBytes - 1)) : sizeBytes;
 }
 
-/** Returns a new buffer if there is no spare one. The size is one that `spareSizeFor` has returned. */
+/** Returns a spare buffer, or a new one if there is none. `sizeBytes` must come from `spareSizeFor`. */
 export function takeSpare(sizeBytes: number): Buffer {
   if (!isInRange(sizeBytes)) return Buffer.allocUnsafe(sizeBytes);
   const buffer = spares.get(sizeBytes)!.pop();
-  // A piece of Node's pool would keep the whole pool alive for as long as it is a spare.
+  // Bypass Node's buffer pool, because keeping a slice of that pool would keep all of its memory alive.
   if (buffer === undefined) return Buffer.allocUnsafeSlow(sizeBytes);
   totalBytes -= sizeBytes;
   return buffer;

@@ -40,9 +40,7 @@ const undici = createRequire(import.meta.url)("undici") as typeof import("undici
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 const NO_HEADERS: Headers = {};
 
-/**
- * undici's own idle timer is set to the longest delay, so that connections close by the rules of the built-in client.
- */
+/** The longest timer delay. It disables undici's idle timer, so that the built-in client's idle rules apply. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class UndiciDriver implements Driver {
@@ -87,18 +85,18 @@ class Origin implements Pool {
   readonly url: string;
   readonly endpoint: Endpoint;
   readonly idleTimeout: IdleTimeout;
-  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  /** All open connections to the origin. The shared pool and the per-VU pools use the same list. */
   readonly open: Bag<Connection>;
-  /** The connections of a VU's pool. It is null in the shared pool. */
+  /** The connections that belong to this per-VU pool, or null if this is the shared pool. */
   readonly own: Set<Connection> | null;
   /** The idle connections. Closed ones are removed lazily. */
   free: Connection[] = [];
   readonly #idleReaper: IdleReaper;
-  /** The last `keep-alive` header is kept with its timeout, because a target sends the same one every time. */
+  /** Caches the last `keep-alive` header and its parsed timeout, because a target sends the same value every time. */
   #keepAlive = "";
   #keepAliveSeconds = -1;
 
-  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  /** Passing `shared` creates a per-VU pool, which has its own connections but reuses the shared pool's other state. */
   constructor(url: string, route: Route, guard: TargetGuard, idleReaper: IdleReaper, shared: Origin | null = null) {
     this.url = url;
     this.endpoint = shared?.endpoint ?? endpointOf(new URL(url), guard, () => this.connections(), route);
@@ -153,7 +151,7 @@ class Connection implements ReapableConnection, Renewable {
   bagIndex = -1;
   socket: Socket | null = null;
   peer: Peer | null = null;
-  /** undici opens another socket when it has closed one, and each socket has an idle time of its own. */
+  /** The tracker of the current socket. It is replaced whenever undici reconnects. */
   idle: IdleTracker;
   readonly client: Client;
   readonly origin: Origin;
@@ -202,7 +200,7 @@ class Connection implements ReapableConnection, Renewable {
     this.client.destroy().catch(() => {
       // This only fails if the client is already destroyed, which is the desired state.
     });
-    // undici does not know a socket that is still connecting.
+    // Destroy the socket too, because undici has not been given a socket that is still connecting.
     this.socket?.destroy();
   }
 
@@ -225,7 +223,7 @@ class Connection implements ReapableConnection, Renewable {
     };
     socket.once("end", () => onLost("reset"));
     socket.once("close", () => {
-      // A request in flight still needs the tracker, because undici reports its loss after this listener.
+      // Leave the tracker open if a request is in flight, because undici reports that request's error only later.
       if (this.load === 0) idle.onClosed();
     });
     socket.on("error", (error) => (isOpen ? onLost(classify(error)) : callback(error, null)));
@@ -407,7 +405,7 @@ function dispatchOptionsOf(
   const target = proxy === null ? path : url + path;
   if (body === null || typeof body === "string" || (body instanceof Uint8Array && body.length <= SLICE_BYTES))
     return { method, path: target, body, headers };
-  // undici cannot measure an iterable, and would send it in chunked encoding.
+  // Set `content-length`, because undici cannot know an iterable's length and would use chunked encoding.
   const hasLength = headers.some((name, i) => i % 2 === 0 && name.toLowerCase() === "content-length");
   const length = hasLength ? [] : ["content-length", String(sizeOf(body))];
   // undici takes any iterable, although its types do not say so.

@@ -11,7 +11,7 @@ export function unsendable(request: PreparedRequest, isHttp2: boolean): ErrorDet
   return errorDetail("other", `not sent: ${flawOf(request, isHttp2)}`);
 }
 
-/** Returns true if the request may have this one of the headers that are otherwise reserved for the client. */
+/** Returns true if `passesHeaders` lets the request set this header, which is normally reserved for the client. */
 export function passesHeader({ http }: PreparedRequest, name: string): boolean {
   return http?.passesHeaders === true && /^(?:upgrade|expect|http2-settings)$/i.test(name);
 }

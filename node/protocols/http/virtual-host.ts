@@ -1,4 +1,4 @@
-// Interprets a step's `host` header. It names the site that is meant, while the URL says which address is dialled.
+// Interprets a step's `host` header. The header names the virtual host, and the URL the address to connect to.
 
 import { isIP } from "node:net";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
@@ -12,7 +12,7 @@ export function hostHeaderOf(headers: readonly string[]): string | null {
   return null;
 }
 
-/** Returns the URL of a request as the target sees it. A `host` header that is no valid host does not change it. */
+/** Returns the request's URL with the host replaced by the `host` header, if the request has a valid one. */
 export function siteUrlOf({ origin, path, headers }: Pick<PreparedRequest, "origin" | "path" | "headers">): URL {
   const url = new URL(origin + path);
   const host = hostHeaderOf(headers)?.trim();

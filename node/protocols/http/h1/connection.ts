@@ -29,7 +29,7 @@ export interface ConnectionOwner {
   open(onread: OnReadOpts): Socket;
   /** Called when the connection can take another request. */
   hasRoom(connection: Connection): void;
-  /** Retries a request that was pipelined behind a `connection: close` response, so the target has not processed it. */
+  /** Retries a request that the target ignored because it was pipelined behind a `connection: close` response. */
   retry(call: Http1Call): void;
   /** Called when the connection has been closed. */
   forget(connection: Connection): void;
@@ -44,7 +44,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   isReady = false;
   /** True while the connection is in its pool's free list. */
   isFree = false;
-  /** True if no request may be pipelined behind the one that the connection currently carries. */
+  /** True if no other request may be pipelined behind the connection's current request. */
   isExclusive = false;
   wasIdle = false;
   bagIndex = -1;
@@ -110,8 +110,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   }
 
   /**
-   * Gives up a request that timed out or was aborted. If other requests on this connection still await responses, its
-   * response is read and discarded. Otherwise the connection is closed.
+   * Gives up a request that timed out or was aborted. The connection is closed, unless other requests on it still await
+   * responses. In that case the abandoned request's response is read and discarded.
    */
   abandon(call: Http1Call): void {
     let isInFront = true;
@@ -182,7 +182,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
 
   #written(call: Http1Call): void {
     call.isWritten = true;
-    // The response may have started before the request was fully written, and then the timestamp must not move.
+    // Keep `writtenMs` unchanged if the response began, or the call ended, before the request was fully written.
     if (call.firstByteMs === 0 && !call.isSettled) call.writtenMs = monotonicMs();
   }
 

@@ -30,9 +30,9 @@ const SWITCHED_PROTOCOLS = errorDetail(
 );
 const HTTP_2_ONLY = errorDetail("protocol", "the target answered HTTP/1.1 with HTTP/2");
 
-/** `bytes` is the read in which the parser found the error. */
+/** Describes a parse error. `bytes` is the data from the socket in which the parser found the error. */
 export function malformed(error: ParseError, bytes: Buffer): ErrorDetail {
-  // An HTTP/2 server begins with a SETTINGS frame, whose length is short and whose type is 4.
+  // Recognise an HTTP/2 server by its first frame, SETTINGS: two zero bytes of length, and type 4 at offset 3.
   if (error === "status line" && bytes[0] === 0 && bytes[1] === 0 && bytes[3] === 4) return HTTP_2_ONLY;
   if (error === "switching protocols") return SWITCHED_PROTOCOLS;
   return errorDetail("protocol", `malformed response: ${FLAWS[error]}`);

@@ -23,7 +23,7 @@ export interface HeadFacts {
 const MAX_CACHED_BYTES = 1024;
 /** After this many misses in a row, the cache is consulted only once per this many responses. */
 const MAX_MISSES = 32;
-/** A double holds this many digits exactly. A head with a longer length is parsed. */
+/** A double holds this many digits exactly. A head whose `content-length` has more digits is a cache miss. */
 const MAX_LENGTH_DIGITS = 15;
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
@@ -45,13 +45,13 @@ export class HeadCache implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
-  /** This changes with every hit, so that a caller can tell whether a head was the cached one. */
+  /** Flips between 0 and 1 on every cache hit, so a caller can detect a hit by comparing it before and after. */
   hitParity = 0;
   readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);
-  /** The views allow comparing eight bytes at a time. */
+  /** A `DataView` allows comparing eight bytes at a time. */
   readonly #view = viewOf(this.#bytes);
   #length = 0;
-  /** The digits of `content-length` lie between these offsets. Both are `#length` if the digits may not differ. */
+  /** The offsets of the `content-length` digits in the cached head. Both equal `#length` if every byte must match. */
   #digitsFrom = 0;
   #digitsTo = 0;
   /** The most recent read buffer, kept with its view so that the view is not created for every response. */
@@ -59,7 +59,7 @@ export class HeadCache implements HeadFacts {
   #sourceView = this.#view;
   #misses = 0;
   #sharedHead: SharedHead | null = null;
-  /** These describe the `content-length` of the latest hit. The number is -1 if its digits begin with a zero. */
+  /** Whether the last hit equalled the cached head, and if not, its `content-length` (-1 if that starts with 0). */
   #isIdentical = false;
   #hitLength = -1;
 
@@ -71,7 +71,7 @@ export class HeadCache implements HeadFacts {
     ));
   }
 
-  /** The head of the latest hit as Latin-1, or null if only its bytes show how its `content-length` is written. */
+  /** The text of the last head that hit the cache, or null if a leading 0 in `content-length` prevents rebuilding it. */
   get text(): string | null {
     if (this.#isIdentical) return this.sharedHead.text;
     return this.#hitLength < 0 ? null : this.sharedHead.textWith(this.#hitLength);
@@ -103,8 +103,8 @@ export class HeadCache implements HeadFacts {
   }
 
   /**
-   * Records a cache miss and stores the head that was just parsed. `digitsAt` is the offset of its `content-length`
-   * value, or -1 unless it has exactly one.
+   * Records a cache miss and stores the head that was just parsed. `digitsAt` is the offset of the `content-length`
+   * value, or -1 if that header is absent or repeated.
    */
   store(bytes: Buffer, from: number, to: number, facts: HeadFacts, digitsAt: number): void {
     this.#misses++;
@@ -116,14 +116,14 @@ export class HeadCache implements HeadFacts {
     copyFacts(facts, this);
   }
 
-  /** Returns true if the input from `at` on starts with a part of the cached head. */
+  /** Returns true if the input at offset `at` equals the cached head's bytes from `partFrom` to `partTo`. */
   #matches(at: number, to: number, partFrom: number, partTo: number): boolean {
     if (to - at < partTo - partFrom) return false;
     const source = this.#sourceView;
     const view = this.#view;
     const shift = at - partFrom;
     let i = partFrom;
-    // Equal doubles have equal bytes, except for zero, and a head has no zero bytes. NaN is merely a miss.
+    // Only +0 and -0 are equal doubles with different bytes, and a head has no zero bytes. NaN only causes a miss.
     for (; i + 8 <= partTo; i += 8) if (source.getFloat64(i + shift, true) !== view.getFloat64(i, true)) return false;
     for (; i < partTo; i++) if (source.getUint8(i + shift) !== view.getUint8(i)) return false;
     return true;

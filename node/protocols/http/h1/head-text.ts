@@ -10,7 +10,7 @@ const NO_VALUES: readonly string[] = [];
 export function headersOf(text: string): string[] {
   const head = text.replace(FOLD, " ");
   const headers: string[] = [];
-  // Each line but the status line and the empty one at the end has a colon.
+  // Every header line has a colon. The search starts after the status line.
   for (
     let from = head.indexOf("\n") + 1, colon = head.indexOf(":", from);
     colon >= 0;
@@ -31,19 +31,19 @@ let lastLowerCased = "";
 
 /** Returns the values of the header with this name, which must be in lower case. */
 export function valuesOf(text: string, name: string): readonly string[] {
-  // Several headers are looked for in each response.
+  // Cache the lower-cased text, because several headers are looked up in the same response.
   if (text !== lastText) lastLowerCased = (lastText = text).toLowerCase();
-  // It is far cheaper to see that a header is absent than to split the head.
+  // A substring search rules out an absent header far more cheaply than splitting the head into headers.
   if (!lastLowerCased.includes(name)) return NO_VALUES;
   return headersOf(text).filter((_, i, all) => i % 2 === 1 && all[i - 1]!.toLowerCase() === name);
 }
 
-/** A head that many responses have, perhaps each with a `content-length` of its own. It is searched once per header. */
+/** A response head shared by many responses, which may differ in `content-length`. It caches header lookups. */
 export class SharedHead {
   readonly text: string;
   readonly #beforeLength: string;
   readonly #afterLength: string;
-  /** The names come from the plan and from this program, so there are only a few. */
+  /** The header names looked up so far. An array suffices, because the plan and this program ask for only a few. */
   readonly #names: string[] = [];
   readonly #values: (readonly string[])[] = [];
 
@@ -54,7 +54,7 @@ export class SharedHead {
     this.#afterLength = text.slice(digitsTo);
   }
 
-  /** V8 joins the parts only if the result is read, which it seldom is. */
+  /** Returns the head with another `content-length`. This is cheap: V8 only joins the strings if the result is read. */
   textWith(contentLength: number): string {
     return this.#beforeLength + contentLength + this.#afterLength;
   }

@@ -1,8 +1,8 @@
 // Parses a response's head (status line and headers) or its trailers, from input that may be split at any byte. The
 // framing and connection headers are interpreted, and all others are only validated.
 //
-// A head may have the flaws that curl accepts, as long as they cannot change where the response ends: lines that end in
-// a bare LF, folded lines, odd characters in names and values, and a length that is repeated. Trailers may have none.
+// Like curl, the parser tolerates flaws in a head that cannot change where the response ends: bare LF line ends, folded
+// lines, invalid characters in names and values, and a repeated length. Trailers are parsed strictly.
 
 import { COLON, COMMA, CR, isDigit, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
 import { keepAliveSecondsOf } from "../idle-timeout.ts";
@@ -46,7 +46,7 @@ const CONTENT_LENGTH = 1;
 const TRANSFER_ENCODING = 2;
 const CONNECTION = 3;
 const KEEP_ALIVE = 4;
-/** No header has been read yet. */
+/** The value of `#field` before the first header has been read. */
 const NONE = 5;
 
 const NAMES: readonly (readonly [Buffer, number])[] = [
@@ -97,7 +97,7 @@ export class HeadParser implements HeadFacts {
   /** The number of status line bytes read so far. */
   #index = 0;
   #field = OTHER;
-  /** The part of a header name, or of an interpreted value, that arrived in earlier reads. */
+  /** The start of a header name, or of a framing or connection header's value, that arrived in earlier reads. */
   #partial = "";
   /** The `content-length` value that is being read, or -1 before its first digit. */
   #digits = -1;
@@ -201,14 +201,14 @@ export class HeadParser implements HeadFacts {
       this.#state = byte === CR ? END_LF : DONE;
       return at + 1;
     }
-    // A line that starts with whitespace continues the previous value (RFC 9112, 5.2), unless that is interpreted.
+    // Leading whitespace continues the previous value (RFC 9112, 5.2). Framing and connection headers may not do so.
     const isFolded = byte === SPACE || byte === TAB;
     if (isFolded && (this.#field !== OTHER || this.#isTrailer)) return this.#fail("field name", at);
     this.#state = isFolded ? IN_VALUE : NAME;
     return at;
   }
 
-  /** Takes the first byte of a line end, which may be a bare LF (RFC 9112, 2.2). Any other byte is `parseError`. */
+  /** Consumes the CR or bare LF (RFC 9112, 2.2) that ends a line. Fails with `parseError` on any other byte. */
   #endLine(byte: number, at: number, parseError: ParseError): number {
     if (byte !== CR && (byte !== LF || this.#isTrailer)) return this.#fail(parseError, at);
     this.#state = byte === CR ? LINE_LF : FIELD;
@@ -274,7 +274,7 @@ export class HeadParser implements HeadFacts {
     return this.#beginValue(at + 1);
   }
 
-  /** Parses a name that is no token. It is rejected if another parser could take it for an interpreted header. */
+  /** Parses a header name with invalid characters. Rejects it if it resembles a framing or connection header. */
   #oddName(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to && VALUE[bytes[at]!] === 1 && bytes[at] !== COLON) at++;
@@ -315,7 +315,7 @@ export class HeadParser implements HeadFacts {
     this.#digits = length;
     if (at === to) return at;
     if (length < 0) return this.#fail("content-length", at);
-    // Equal lengths count as one, whether they are in one header or in several (RFC 9110, 8.6).
+    // A repeated `content-length` is accepted if all its values are equal (RFC 9110, 8.6).
     if (this.contentLength >= 0 && this.contentLength !== length) return this.#fail("framing twice", at);
     this.#digitsAt = this.contentLength < 0 ? from : -1;
     this.contentLength = length;

@@ -61,8 +61,8 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
   }
 
   /**
-   * Offers the connection to the queued requests. Returns true if one of them got it, or if it is held back until it is
-   * empty because the first queued request cannot be pipelined.
+   * Offers the connection to the queued requests. Returns true if a request took it, or if it is reserved for the first
+   * queued request, which cannot be pipelined and so waits for the connection to be empty.
    */
   #serveQueue(connection: Connection): boolean {
     while (this.#takesMore(connection) && connection.isUsable(monotonicMs())) {
@@ -70,7 +70,7 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
       const isEmpty = connection.load === 0;
       const call = this.connectQueue.next((first) => isEmpty || !this.#needsOwnConnection(first));
       if (call === null) return !this.connectQueue.isEmpty;
-      // If the connection is not open yet, it checks whether the request may begin when it opens.
+      // A connection that is still opening calls `mayBegin` itself once it is open.
       if (connection.isReady && !call.resumeAfterWait()) continue;
       this.assign(connection, call);
       return true;
@@ -98,7 +98,7 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
   }
 
   protected assign(connection: Connection, call: Http1Call): void {
-    // The target reads nothing after a request with `connection: close` (RFC 9112, 9.6).
+    // Pipeline nothing behind a request with `connection: close`, as the target would ignore it (RFC 9112, 9.6).
     connection.isExclusive = this.#needsOwnConnection(call) || call.message.closes;
     connection.carry(call, this.#depth > 1);
     if (!connection.isExclusive) this.hasRoom(connection);

@@ -35,7 +35,7 @@ export class ResponseParser {
   saysClose = false;
   /** The raw status line and headers, if they are kept. The value is only valid during `onHead`. */
   head = "";
-  /** This is set if the head is kept and was found in the cache. */
+  /** The cached head that this response matched, or null if there was no match or the headers are not kept. */
   sharedHead: SharedHead | null = null;
   readonly #head: HeadParser;
   readonly #cache: HeadCache;
@@ -135,7 +135,7 @@ export class ResponseParser {
     const cache = this.#cache;
     const { hitParity } = cache;
     const end = this.#head.parse(bytes, from, to);
-    // The sample of an error needs `content-encoding`. Earlier reads can only have held a part of the status line.
+    // Keep an error's head too, as its sample needs `content-encoding`. The status is known before any header.
     const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
     const isCached = cache.hitParity !== hitParity;
     if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
@@ -158,9 +158,9 @@ export class ResponseParser {
     this.saysClose = closes || (minor === 0 && !persists);
     this.persists = !this.saysClose;
     if (this.#isHeadRequest || status === 204 || status === 304) {
-      // A body that is announced where none is allowed might still be sent and be mistaken for the next response. In a
-      // 304 or a response to HEAD, `content-length` announces no body: it gives the length of the full response (RFC
-      // 9110, 8.6).
+      // Do not reuse the connection if a body is announced where none is allowed: it could be mistaken for the next
+      // response. In a 304 or a response to HEAD, `content-length` is harmless, because it only gives the length of the
+      // full response (RFC 9110, 8.6).
       if (!this.#isHeadRequest && (isChunked || (status === 204 && contentLength > 0))) this.persists = false;
       this.length = 0;
       this.#phase = END;

@@ -30,7 +30,7 @@ interface StepParts extends StepFacts {
   path: string | null;
   body: Body | null;
   message: Message | null;
-  /** The most recent request that had a `traceparent`, whose value goes between the two texts. */
+  /** The most recent request with a `traceparent` header. The header's value goes between `start` and `end`. */
   traced: (Message & { path: string; source: Body | null; start: string; end: string }) | null;
 }
 
@@ -43,7 +43,7 @@ export class RequestEncoder {
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;
 
-  /** `host` is the URL's host, including the port unless it is the scheme's default. With a `proxy`, requests have the absolute form. */
+  /** `host` includes the port unless it is the default. With a `proxy`, the request line carries the absolute URL. */
   constructor(host: string, proxy: ProxyServer | null = null) {
     this.#proxy = proxy;
     this.#host = host;
@@ -125,7 +125,7 @@ export class RequestEncoder {
 }
 
 const MAX_KNOWN_NAMES = 1000;
-/** A step with a variable in a header composes its headers for each request, but their names stay the same. */
+/** Caches validated, lower-cased header names, since a step with a variable in a header re-encodes every request. */
 const keys = new Map<string, string>();
 
 /** Returns a header's name in lower case, or null if the header may not be sent. */

@@ -26,7 +26,7 @@ export interface Carrier {
 export class Http2Call extends HttpCall {
   readonly message: Message;
   readonly duplex: Duplex | null;
-  /** This is the body of a request with `duplex`. */
+  /** The streamed request body, or null if the request has no `duplex`. */
   readonly openBody: OpenBody | null;
   readonly connectsOnly: boolean;
   carrier: Carrier | null = null;
@@ -145,7 +145,7 @@ export class Http2Call extends HttpCall {
     return this.#isBodiless() || contentLength < 0 || contentLength === this.#received;
   }
 
-  /** Handles a timeout. The connection is updated first, so that a new request from the sink sees its current state. */
+  /** Handles a timeout. Updates the connection before notifying the sink, which may send a new request at once. */
   override expire(): void {
     const errorDetail = this.#timeoutError();
     this.carrier?.abandon(this, true);

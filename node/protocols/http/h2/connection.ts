@@ -46,16 +46,16 @@ export interface ConnectionOwner {
   readonly readBuffer: Buffer;
   /** The number of concurrent streams to assume for a connection whose SETTINGS have not arrived yet. */
   readonly streams: number;
-  /** If true, a connection usually carries several requests, so it writes their frames together. */
+  /** True if a connection usually carries several requests and should therefore batch their frames into one write. */
   readonly batches: boolean;
   readonly idleTimeout: IdleTimeout;
   /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
   /** Called when the connection may be able to take another request. */
   hasRoom(connection: Connection): void;
-  /** Records the target's limit of concurrent streams, and returns the lower of that and the plan's limit. */
+  /** Records the target's limit of concurrent streams. Returns that limit or the plan's, whichever is lower. */
   applyStreamLimit(streams: number): number;
-  /** Sends the request on another connection, or fails it with `error` if it has been moved too often. */
+  /** Sends the request on another connection, or fails it with `errorDetail` if it has been moved too often. */
   move(call: Http2Call, errorDetail: ErrorDetail): void;
   /** Called when the connection has been closed. */
   forget(connection: Connection): void;
@@ -123,7 +123,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   get hasRoom(): boolean {
     const max = this.isReady ? this.#maxStreams : Math.min(this.#maxStreams, this.#owner.streams);
-    // A request that waits behind one that closes the connection would never get a stream.
+    // Take no request after one with `connection: close`, because the later request would never get a stream.
     return !this.isClosed && !this.isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
   }
 
@@ -282,7 +282,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   onGoaway(lastStream: number, code: number): void {
     this.isRetired = true;
     this.#goawayCode = code;
-    // The frame says which requests the target has taken, so a close after it loses none to idleness.
+    // GOAWAY says which requests were processed, so the close that follows must not be reported as `idle_close`.
     if (this.load === 0) this.idle.onLost("reset", this.#readMs);
     this.idle.onClosed();
     const errorDetail = code === NO_ERROR ? NO_STREAM : goneAway(code);
@@ -291,7 +291,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const moved = [...unprocessed, ...this.#waiting.splice(0)];
     if (this.load === 0) this.close();
     for (const call of moved) {
-      // A target that processes some requests on every connection makes progress, so the move count starts again.
+      // The target processed some requests on this connection, so it is making progress. Reset the count of moves.
       if (lastStream > 0) call.moves = 0;
       this.#owner.move(call, errorDetail);
     }
@@ -418,7 +418,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const waiting = this.#waiting.splice(0);
     const open = [...this.#streams.all];
     for (const call of open) this.#remove(call);
-    // A written request is not retried, because the target may have processed it and would see more than is reported.
+    // Do not retry written requests: the target may have processed them, and would see more requests than we report.
     for (const call of open) call.fail(lost);
     for (const call of waiting) {
       if (this.isReady) this.#owner.move(call, lost.kind === "idle_close" ? CLOSED : lost);

@@ -11,7 +11,7 @@ import { hostHeaderOf } from "../virtual-host.ts";
 import { Http2Client } from "./client.ts";
 import { NegotiatedCall } from "./negotiation.ts";
 
-/** The `host` headers for which each origin has declined HTTP/2. Sites at one address may differ in that. */
+/** Maps an origin to the `host` headers for which it declined HTTP/2. Virtual hosts can differ in HTTP/2 support. */
 type Declined = Map<string, Set<string | null>>;
 
 export class Http2Driver implements Driver {
@@ -32,7 +32,7 @@ export class Http2Driver implements Driver {
     // Without TLS there is no ALPN to negotiate a version, so `auto` means HTTP/1.1.
     if (!origin.startsWith("https:")) return this.#http1.send(request, sink, nowMs);
     const host = hostHeaderOf(request.headers);
-    // Other settings may lead to another server.
+    // Track declines per `network`, because other network settings may route the same origin to another server.
     const declined = network === undefined ? this.#declined : this.#declinedIn(network);
     if (declined.get(origin)?.has(host) === true) return this.#http1.send(request, sink, nowMs);
     return new NegotiatedCall(this.#client, this.#http1, () => onDeclined(declined, origin, host), request, sink);

@@ -5,7 +5,7 @@ import type { ErrorDetail } from "../../../engine/base/error-details.ts";
 
 /** Only the built-in HTTP/2 client understands these fields. */
 export interface Http2Request extends PreparedRequest {
-  /** The request then has no `body`. It is never moved to another connection once its stream is open. */
+  /** Streams the body in place of `body`. Once its stream is open, the request cannot move to another connection. */
   readonly duplex?: Duplex | undefined;
   /** If true, nothing is sent, and the call succeeds as soon as a connection is ready for it. */
   readonly connectsOnly?: boolean | undefined;
@@ -13,27 +13,27 @@ export interface Http2Request extends PreparedRequest {
 
 /** The caller's side of a stream. */
 export interface Duplex {
-  /** The headers have been written. */
+  /** Called once the request headers have been written. */
   onOpen(body: OpenBody): void;
-  /** The latest piece has been passed on for writing, so the body takes another. */
+  /** Called when the last piece has been handed to the connection, so the next piece may be written. */
   onDrain(): void;
-  /** Takes a piece of a response with the status 200, which is valid only during the call. An error ends the stream. */
+  /** Receives a piece of a 200 response's body. `bytes` is reused afterwards. Returning an error ends the stream. */
   onBody(exchange: Exchange, bytes: Buffer, from: number, to: number): ErrorDetail | null;
 }
 
 const NOTHING = new Uint8Array(0);
 
-/** A body that grows. It holds one piece at a time, so a target that reads slowly holds the writer back. */
+/** A streamed request body. It buffers one piece at a time, so a slow target applies backpressure to the writer. */
 export class OpenBody {
   /** The number of bytes that have been written so far. */
   length = 0;
   isEnded = false;
   isEndSent = false;
-  /** The connection sets this, to learn that there is something to send. */
+  /** The connection sets this callback, which is called whenever there is new data to send. */
   wake: () => void = () => {};
   #piece: Uint8Array = NOTHING;
 
-  /** The previous piece must have drained. */
+  /** Queues the next piece. The caller must wait for `onDrain` between pieces. */
   write(piece: Uint8Array, isLast: boolean): void {
     this.#piece = piece;
     this.length += piece.length;

@@ -31,7 +31,7 @@ interface Known {
 
 export class HeadersReader {
   readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
-  /** The blocks that end a stream are cached apart, because the headers and trailers of gRPC alternate. */
+  /** Blocks that end a stream have a separate cache entry, because gRPC alternates between headers and trailers. */
   readonly #known: [opening: Known | null, ending: Known | null] = [null, null];
 
   /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */

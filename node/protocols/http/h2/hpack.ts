@@ -93,7 +93,7 @@ export class HpackDecoder {
     this.#dueTimes++;
   }
 
-  /** Adds the pending entries. The repetitions are capped, because more of the same cannot change a full table. */
+  /** Adds the entries that `repeat` postponed. Repetitions are capped, since further ones cannot change a full table. */
   #catchUp(): void {
     const due = this.#due;
     const max = RING + 1;

@@ -47,7 +47,7 @@ export const STAGING_BYTES = 16 * 1024;
 export const REFUSAL_WAITS_MS = [0, 10, 100];
 
 /**
- * With `sharesLast`, a thread opens this many connections to an origin before its requests share them. Fewer would reach
- * fewer servers behind a load balancer, and each further one costs a stalled target a handshake.
+ * With `sharesLast`, a thread opens this many connections to an origin before requests start to share them. A lower
+ * value reaches fewer servers behind a load balancer. A higher one burdens a stalled target with more handshakes.
  */
 export const MAX_UNSHARED_CONNECTIONS = 64;

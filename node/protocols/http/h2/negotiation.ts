@@ -57,7 +57,7 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
   #send(driver: Driver, request: PreparedRequest): void {
     const before = this.last;
     const call = driver.send(request, this);
-    // The call is only kept if it did not already settle inside `send`.
+    // Keep the call for `abort`, unless it has already ended synchronously inside `send`.
     if (this.last === before) this.#call = call;
   }
 }

@@ -24,7 +24,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
   readonly encoder: RequestEncoder;
   streams: number;
   readonly #options: OriginOptions;
-  /** The place of the connection that was shared last. */
+  /** The index of the connection that `#share` chose last, for round-robin. */
   #turn = 0;
 
   constructor(url: URL, options: OriginOptions, shared: Origin | null = null) {
@@ -50,7 +50,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
 
   move(call: Http2Call, errorDetail: ErrorDetail): void {
     if (call.isSettled) return;
-    // What has been written to an open body is not kept, so it cannot be sent again.
+    // A streamed body is not kept after it is written, so a duplex request that has begun cannot be sent again.
     const isSpent = call.duplex !== null && call.stream !== 0;
     if (this.isClosed || isSpent || call.moves >= MAX_MOVES) return call.fail(errorDetail);
     call.move();
@@ -100,7 +100,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     this.hasRoom(connection);
   }
 
-  /** With `sharesLast`, only idle connections count as free, and the busy ones take further requests in turn. */
+  /** With `sharesLast`, picks a busy connection by round-robin once `MAX_UNSHARED_CONNECTIONS` are open. */
   #share(): Connection | null {
     if (!this.#options.sharesLast || this.streams === 1) return null;
     const all = this.connections();

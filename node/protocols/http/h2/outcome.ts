@@ -54,7 +54,7 @@ export function goneAway(code: number): ErrorDetail {
   return errorDetail(kind, `${name}: the target closed the HTTP/2 connection with GOAWAY`);
 }
 
-/** Returns the error for frames of the target that made this client end the connection or the stream with `code`. */
+/** Returns the error to report when the target's invalid frames made this client close with the HTTP/2 `code`. */
 export function violation(code: number): ErrorDetail {
   return errorDetail("protocol", `${(CODES[code] ?? UNKNOWN)[0]}: the target sent invalid HTTP/2 frames`);
 }

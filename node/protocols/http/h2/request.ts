@@ -18,9 +18,7 @@ export interface Message {
   readonly body: Uint8Array | Pieces | null;
   /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
-  /**
-   * Says which header only HTTP/1.1 can carry. The request fails for it only once the target has selected HTTP/2.
-   */
+  /** The error for a header that HTTP/2 forbids. It is only raised once the target has selected HTTP/2. */
   readonly flaw: ErrorDetail | null;
 }
 
@@ -70,7 +68,7 @@ export class RequestEncoder {
     if (common.message !== null && common.path === path && common.body === body) return common.message;
     if (!IS_PATH.test(path)) return null;
     const known = common.path === path ? common.message : null;
-    // The headers depend only on the length of the body.
+    // Reuse the previous header block if the path and the body's length are unchanged.
     const isAlike = body instanceof Uint8Array && known?.body?.length === body.length;
     const message = isAlike
       ? { block: known.block, body, closes: known.closes, flaw: known.flaw }
@@ -149,7 +147,7 @@ function messageOf(common: StepParts, path: string, written: Body | null): Messa
   return { block: block.subarray(0, at), body: length === 0 ? null : body, closes, flaw };
 }
 
-/** Only scripts can have such headers, so the words are those of k6. */
+/** The message copies k6's wording, because only scripts can send a header that HTTP/2 forbids. */
 function invalidHeader(name: string, value: string): ErrorDetail {
   return errorDetail("other", `invalid ${name} request header: ${JSON.stringify([value])}`);
 }

@@ -116,8 +116,8 @@ export class Sender {
   }
 
   /**
-   * Sends as much of the request bodies as the windows and the socket accept. Buffering more than that would trigger
-   * the check for a target that does not read.
+   * Sends as much of the request bodies as flow control and the socket accept. Buffering more could exceed
+   * `MAX_UNREAD_BYTES`, which closes the connection.
    */
   pump(): void {
     const uploads = this.#uploads;
@@ -141,7 +141,7 @@ export class Sender {
     this.#socket.uncork();
   }
 
-  /** An open body leaves the uploads when it has drained, and its next piece brings it back. */
+  /** Requeues a streamed body that has unsent bytes. Otherwise asks for the next piece, whose `write` requeues it. */
   #continueOpen(call: Http2Call, body: OpenBody): void {
     if (call.bodySent < body.length) this.#uploads.push(call);
     else call.duplex!.onDrain();
@@ -241,7 +241,7 @@ export class Sender {
     const body = openBody ?? call.message.body!;
     const left = body.length - call.bodySent;
     const allowed = Math.max(0, Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES));
-    // The empty frame that ends an open body needs no window.
+    // An empty frame, which ends a streamed body, may be sent even if the flow-control window is used up.
     if (allowed === 0 && left > 0) return false;
     const piece = body.subarray(call.bodySent, call.bodySent + allowed);
     const { length } = piece;

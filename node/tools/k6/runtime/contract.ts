@@ -10,7 +10,7 @@ export interface Bundle {
   readonly modules: readonly string[];
 }
 
-/** One VU's view of the world. The script reaches nothing else except the standard objects of JavaScript. */
+/** Everything that one VU's script can access, apart from the standard objects of JavaScript. */
 export interface VuHost {
   /** Returns the exports of a built-in module for this VU, including `default`. */
   require(specifier: string): Record<string, unknown>;
@@ -19,29 +19,30 @@ export interface VuHost {
    * `crypto`. Every free name in the script that JavaScript does not define is read from it when it is used.
    */
   readonly globals: Record<string, unknown>;
-  /** Reports a blocking call that the script could not wait for. The run must stop, since its numbers would be wrong. */
+  /** Reports a blocking call that the script could not wait for. The run must stop, as its results would be wrong. */
   unsupported(error: Error): void;
-  /** While the publisher inspects the script, this collects the names that `require` was given and the bundle lacks. */
+  /** Collects the modules that the script requires but the bundle lacks. It is set while the publisher inspects a script. */
   readonly missingModules?: Set<string> | undefined;
 }
 
-/** A module that the bundler adds assigns to this name the loaders of the modules with computed names. */
+/** The global in which the bundle stores the loaders of modules that are required by a computed name. */
 export const REQUIRED_MODULES = "__k6RequiredModules";
 
-/** These globals hold the first `__ITER` and `iterationInScenario` that a VU had in its thread, unless those were 0. */
+/** Names of the globals that hold a VU's first `__ITER` and `iterationInScenario` in this thread, if not 0. */
 export const FIRST_ITER = "__k6FirstIter";
 export const FIRST_IN_SCENARIO = "__k6FirstInScenario";
 
-/** This comment precedes each direct call of `eval` in the compiled code. */
+/** The compiler puts this marker before each direct call of `eval`. */
 export const DIRECT_EVAL_MARK = "/*direct*/";
 
-/** An object that builds its fields when they are read, so that they are not its own properties at first. */
+/** An object whose fields are computed on first read. Until `listFields` is called, they are not own properties. */
 export abstract class LazyFields {
   /** Computes all lazy fields, because the script is about to copy or list them. */
   abstract listFields(): void;
 }
 
-// The compiler cannot see into every library. But one that copies values of any kind first asks what kind it has got.
+// The compiler cannot detect every library that copies an object. A generic copy function first checks the value's type
+// through one of these properties, so reading them calls `listFields`.
 for (const name of ["constructor", Symbol.toStringTag])
   Object.defineProperty(LazyFields.prototype, name, {
     get(this: LazyFields): unknown {
@@ -53,15 +54,15 @@ for (const name of ["constructor", Symbol.toStringTag])
     },
   });
 
-/** The compiled code of each async function of the script ends with this comment and a closing brace. */
+/** The compiler puts this marker before the closing brace of each function that the script declared async. */
 export const ASYNC_MARK = "/*async*/";
 
 const NO_TOKEN = {};
 
 /**
- * A call that blocks in k6 suspends here: it leaves a promise in this register and returns the token. Its caller sees
- * the token and claims the promise before anything else runs, so one register serves all VUs of a thread. A promise
- * that nobody claims proves that some caller went on without waiting.
+ * Emulates k6's blocking calls. A blocking function stores a promise here and returns `token`. The caller sees the
+ * token and takes the promise with `claim` before any other code runs, so one object serves all VUs of a thread. An
+ * unclaimed promise means that a caller continued without waiting.
  */
 export const suspension = {
   token: NO_TOKEN as unknown,
@@ -73,7 +74,7 @@ export const suspension = {
   hasAsyncFunctions: false,
 };
 
-/** Carries a result through a promise, which would otherwise wait for a result that is itself a promise. */
+/** Wraps a result so that a promise can resolve to it unchanged, even if the result is itself a promise. */
 export class Box {
   declare value: unknown;
 
@@ -98,7 +99,7 @@ export function suspend(promise: Promise<unknown>, line = 0, token: unknown = pr
   return token;
 }
 
-/** Tells whether the call that just gave this result has blocked. */
+/** Returns true if `result` is the suspension token, which means that the call that returned it has blocked. */
 export function isSuspended(result: unknown): boolean {
   return result === suspension.token;
 }
@@ -119,7 +120,7 @@ export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
   } as F;
 }
 
-/** Continues after a call of the script's function, which may have blocked. Both handlers may block in turn. */
+/** Calls `next` with the result of a script function, waiting first if it blocked. `next` and `failed` may block too. */
 export function andThen(
   result: unknown,
   next: (value: unknown) => unknown,
@@ -132,10 +133,10 @@ export function andThen(
   return suspend(promise, line);
 }
 
-/** The generator yields the result of each call that may block, and is given its value. */
+/** A generator that yields the result of each call that may block. `resume` sends back the call's final value. */
 export type Steps<Result = unknown> = Generator<unknown, Result, unknown>;
 
-/** Runs the steps, synchronously until one of them blocks. */
+/** Runs the generator to its end. It runs synchronously until a yielded call blocks. */
 export function resume(steps: Steps): unknown {
   let step = steps.next();
   while (!step.done && !isSuspended(step.value)) step = steps.next(step.value);
@@ -162,8 +163,8 @@ async function finish(steps: Steps, first: IteratorResult<unknown>): Promise<unk
 type Callable = (this: unknown, ...args: unknown[]) => unknown;
 
 /**
- * Lets the callbacks of a synchronous function block. When one does, the function is abandoned, and later run again
- * with the results so far in place of the calls. So it must have no effect other than calling them.
+ * Wraps a synchronous function so that its callbacks may block. When a callback blocks, `fn` is aborted and later run
+ * again, with recorded results replacing the earlier callback calls. So `fn` must have no other side effects.
  */
 export function repeatable<F extends (...args: never[]) => unknown>(fn: F): F {
   return function (this: unknown, ...args: unknown[]): unknown {
@@ -195,7 +196,7 @@ function* repeat(fn: Callable, receiver: unknown, args: unknown[]): Steps {
   }
 }
 
-/** Tells whether the user declared the function as async, which its compiled form no longer is. */
+/** Returns true if the script declared the function async. Compiling removes the keyword but leaves `ASYNC_MARK`. */
 export function isAsyncFunction(fn: unknown): boolean {
   if (!suspension.hasAsyncFunctions || typeof fn !== "function") return false;
   return Function.prototype.toString.call(fn).endsWith(`${ASYNC_MARK}}`);

@@ -10,7 +10,7 @@ function b64encode(input: unknown, variant?: string): string {
   return isPadded(variant) ? text.padEnd(Math.ceil(text.length / 4) * 4, "=") : text.replace(/={1,2}$/, "");
 }
 
-/** Node decodes any text, while k6 throws unless it is in the given variant. Both skip line breaks. */
+/** Validates the input first, because k6 throws on invalid Base64 and Node does not. Line breaks are ignored. */
 function b64decode(input: unknown, variant?: string, format?: string): string | ArrayBuffer {
   const text = String(input ?? "").replace(/[\r\n]/g, "");
   const digits = isPadded(variant) ? text.replace(/={1,2}$/, "") : text;

@@ -9,7 +9,7 @@ import { Script } from "./vu/script.ts";
 import { outcomeOf, Vu } from "./vu/vu.ts";
 
 const ZONE = "LOADSWARM_ZONE";
-/** Init code that takes longer is not run as VU 1 too, because both runs share one time limit. */
+/** If VU 0's init code takes longer than this, it is not run again as VU 1, because both runs share one time limit. */
 const MAX_REPEATED_INIT_MS = 10_000;
 
 export interface Inspection {
@@ -24,17 +24,17 @@ export interface Inspection {
   readonly files: readonly string[];
   /** The rows of each SharedArray as a file, by the array's name. */
   readonly arrays: ReadonlyMap<string, Uint8Array>;
-  /** These SharedArrays are left out, because they may depend on values that only the agents have. */
+  /** The names of SharedArrays that are not in `arrays`, because they may depend on values that only agents have. */
   readonly arraysOfAgents: readonly string[];
   /** The reason that the init code gave to `test.abort()`, or null. The other fields are then incomplete. */
   readonly abortReason: string | null;
-  /** The script must be compiled again with these modules, if there are any. The other fields are then incomplete. */
+  /** Required modules that the bundle lacks. If there are any, recompile with them; the other fields are incomplete. */
   readonly missing: readonly string[];
 }
 
 /**
- * Runs the init code as VU 0. `open` returns the bytes of a file or throws. An exception of the script is thrown as an
- * Error whose message has the original file and line. `triesFirstVu` adds the SharedArrays that only VU 1 creates.
+ * Runs the init code as VU 0. `open` returns the bytes of a file or throws. An exception of the script is rethrown with
+ * the original file and line. With `triesFirstVu`, the code may also run as VU 1 to find more SharedArrays.
  */
 export async function inspectScript(
   bundle: Bundle,
@@ -81,7 +81,7 @@ export async function inspectScript(
   };
   const mayDiffer = script.mentions("SharedArray") && script.mentions("__VU") && outcome.kind === "returned";
   if (triesFirstVu && mayDiffer && performance.now() - sinceMs < MAX_REPEATED_INIT_MS) {
-    // As in k6, only VU 0 may open a new file. A failure of VU 1 is reported in the run.
+    // As in k6, only VU 0 may open new files. If VU 1 fails here, ignore it: the run itself will report the error.
     open = (path) => {
       throw new Error(`VU 0 has not opened ${path}`);
     };

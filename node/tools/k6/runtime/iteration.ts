@@ -14,7 +14,7 @@ import type { Listener, Outcome, Vu } from "./vu/vu.ts";
 const TAGGED_ITERATIONS = `${INTERNAL_PREFIX}iterations`;
 const TAGGED_DURATION = `${INTERNAL_PREFIX}iteration_duration`;
 
-/** The place of a VU in one scenario. */
+/** The state that a scenario keeps for one of its VUs. */
 export interface Seat {
   readonly scope: Scope;
   readonly session: Session;
@@ -23,10 +23,10 @@ export interface Seat {
   vu: Vu | null;
   /** This is the VU's own copy of what setup returned. */
   data: unknown;
-  /** These count `__ITER`, which goes on in later scenarios, and `iterationInScenario`. */
+  /** `inTest` counts `__ITER`, which continues in later scenarios. `inScenario` counts `iterationInScenario`. */
   readonly inTest: IterationCounter;
   readonly inScenario: IterationCounter;
-  /** With `per-vu-iterations`, iteration k is its VU's number floor(k / roundSize) in any thread. Otherwise this is 0. */
+  /** With `per-vu-iterations`, the scenario's iteration k is iteration floor(k / roundSize) of its VU. Otherwise 0. */
   readonly roundSize: number;
   /** True if no earlier scenario has a VU with the same id. */
   readonly isFirstScenario: boolean;
@@ -47,7 +47,7 @@ export class ScriptIteration implements Iteration, Listener {
   readonly #onEnd: OnEnded;
   #running: Vu | null = null;
   #startMs = 0;
-  /** Once the iteration is counted, it may still keep its VU busy for a while. */
+  /** In the state "counted", the result is recorded but the VU is still busy, e.g. for `minIterationDuration`. */
   #state: "running" | "counted" | "ended" = "running";
   #delay: Delay | null = null;
 
@@ -64,11 +64,11 @@ export class ScriptIteration implements Iteration, Listener {
     seat.session.begin(intendedMs, startMs);
     seat.scope.script.counts.vusActive++;
     seat.iteration = this;
-    // An arrival may start a little late, and so after its scenario's graceful stop.
+    // An arrival can start late, after its scenario has stopped and another scenario has taken the VU.
     if (seat.isVacated) this.interrupt();
     else if (seat.vu !== null) this.#run(seat.vu);
     else (this.#running = seat.createVu()).init(this);
-    // The executor leaves a VU whose iteration ended at once to its next turn, which may be far off.
+    // If the iteration ended synchronously, wake the executor, or the VU could stay idle until a much later tick.
     if (this.#state === "ended") seat.scope.context.gate.wake();
   }
 
@@ -89,7 +89,7 @@ export class ScriptIteration implements Iteration, Listener {
     this.#state = "counted";
     if (outcome.kind === "refused") this.isRefused = true;
     else if (outcome.kind === "threw" && vu.isInit) {
-      // As in k6, the run cannot go on without one of its VUs.
+      // As in k6, an exception in any VU's init code aborts the run.
       scope.script.source.resources.abort(`the init code of VU ${vu.id} threw ${outcome.text}`, true);
       this.#countInterrupted();
     } else if (outcome.kind === "aborted") {
@@ -169,7 +169,7 @@ export class ScriptIteration implements Iteration, Listener {
   }
 }
 
-/** Most VUs never move, and are spared the property. A script that lists its globals does not see it. */
+/** Stores a VU's first iteration number in a non-enumerable global. The usual value, 0, is skipped to save memory. */
 function noteFirst({ globals }: Vu, name: string, value: number): void {
   if (value !== (globals[name] ?? 0)) Object.defineProperty(globals, name, { value, configurable: true });
 }

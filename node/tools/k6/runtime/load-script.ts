@@ -7,7 +7,7 @@ import { Script } from "./vu/script.ts";
 
 export const NO_RESOURCES: RunResources = { ...NO_INPUTS, log() {}, abort() {} };
 
-/** The scenarios of a run have the same resources in one thread, and so share one script. */
+/** One script per run and thread. It is keyed by `RunResources`, which a run's scenarios share within a thread. */
 const loaded = new WeakMap<RunResources, Script>();
 
 export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Script {

@@ -30,7 +30,7 @@ export type BuiltInModule = (typeof NAMES)[number];
 
 export const BUILT_IN_MODULES: readonly string[] = NAMES;
 
-/** Tells what a module of k6 needs that agents lack. A script may import it for scenarios that do not run. */
+/** Returns why a k6 module is unavailable, if it is. Importing one is allowed, for scenarios that do not run. */
 export function absenceOf(specifier: string): "browser" | "extension" | undefined {
   if (BUILT_IN_MODULES.includes(specifier)) return undefined;
   if (/^k6\/(experimental\/|x\/)?browser$/.test(specifier)) return "browser";

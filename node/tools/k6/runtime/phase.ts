@@ -14,8 +14,8 @@ import type { Script } from "./vu/script.ts";
 import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
 
 /**
- * Runs `setup` or `teardown` in a VU of its own. It never rejects, and the caller enforces the timeout. The series are
- * recorded in `context.arena`.
+ * Runs `setup` or `teardown` in a new VU. The promise never rejects, and the caller must enforce the timeout. Metrics
+ * are recorded in `context.arena`.
  */
 export async function runScriptPhase(
   phase: Phase,
@@ -35,8 +35,8 @@ export async function runScriptPhase(
 }
 
 /**
- * Calls `handleSummary` with `data` in k6's shape, and returns the content of each file, `stdout` and `stderr`. Its
- * exception is thrown as by `inspectScript`.
+ * Calls `handleSummary` with `data` in k6's format, and returns the content for each file, `stdout` and `stderr`. An
+ * exception of the script is rethrown as an Error with the original file and line.
  */
 export async function callHandleSummary(
   plan: Plan,
@@ -60,7 +60,7 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
   const init = await outcomeOf((listener) => vu.init(listener));
   if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
   vu.activate(scope, new Session(scope.context, 0));
-  // The session needs a start for a refusal. The ledger of a phase is never read.
+  // Begin an iteration, because the session needs one to report a refused request. Its counts are never read.
   vu.session?.begin(null, monotonicMs());
   const outcome = await outcomeOf((listener) =>
     vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
@@ -77,7 +77,7 @@ function jsonOf(result: unknown, script: Script): string | null {
   }
 }
 
-/** A result that compression fits into the run's record needs no file, and so reaches agents of protocol level 3 too. */
+/** Compresses setup data if it then fits `MAX_SETUP_DATA_BYTES`, since agents of protocol level 3 can't read a file. */
 function fitted(json: string | null): string | null {
   const sizeBytes = Buffer.byteLength(json ?? "");
   if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;

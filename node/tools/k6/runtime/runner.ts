@@ -57,7 +57,7 @@ export class ScriptRunner implements Runner {
 
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
-   * The publisher has shown its output, and each VU reports its exceptions.
+   * Output and errors are ignored: the publisher has shown the output, and the real VUs report their own exceptions.
    */
   #prepare(): void {
     const { script } = this.#scope;

@@ -1,4 +1,4 @@
-// Keeps the VUs of a script that one load thread has, and passes each from a scenario to the next one that uses its id.
+// Keeps one load thread's script VUs, and hands each VU from one scenario to the next scenario that uses its id.
 
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
@@ -13,13 +13,13 @@ import type { Scope } from "./vu/scope.ts";
 import { Vu } from "./vu/vu.ts";
 
 export class VuPool {
-  /** Each scenario has one. An arrival rate needs VUs in the threads of its arrivals, so it cannot follow earlier ones. */
+  /** Per scenario, which thread runs each VU. VUs stay where they ran earlier, except in arrival-rate scenarios. */
   readonly placements: readonly VuPlacement[];
   readonly #plan: Plan;
   readonly #ids: VuIds;
-  /** The latest seat of each id. */
+  /** The most recent `Seat` of each VU id. */
   readonly #seats = new Map<number, Seat>();
-  /** For each id that has left this thread, the index of the scenario in which it last did. */
+  /** For each VU id that has moved away from this thread, the index of the scenario in which it last left. */
   readonly #leftIn = new Map<number, number>();
 
   constructor(plan: Plan) {
@@ -33,7 +33,7 @@ export class VuPool {
     });
   }
 
-  /** Returns a new seat for a VU of the scope's scenario. The VU has its variables if it was in this thread before. */
+  /** Creates the `Seat` of a VU in a scenario. A VU that ran in this thread before keeps its script's variables. */
   seat(scope: Scope, vu: number): Seat {
     const use = { scenario: scope.context.scenario, vu };
     const id = this.#ids.idOf(use);
@@ -70,7 +70,7 @@ export class VuPool {
     this.#leftIn.set(id, context.scenario);
   }
 
-  /** `before` is the seat that the VU had in this thread, if any. */
+  /** Skips iteration numbers that the VU may have used in other threads. `before` is its last seat in this thread. */
   #skipUsedNumbers(seat: Seat, earlier: readonly Use[], before: Seat | undefined): void {
     const { scope, session, inTest, inScenario, roundSize, isFirstScenario } = seat;
     const { context, startAtMs, scenario } = scope;
@@ -80,7 +80,7 @@ export class VuPool {
     const hasMoved = leftIn === use.scenario || !this.#wasAlwaysHere(use, context);
     if (hasMoved && roundSize === 0) inScenario.skip(elapsedMs - scenario!.startTimeMs);
     if (roundSize > 0 && isFirstScenario) return;
-    // A VU that was here in an earlier scenario has already skipped the numbers of those before that one.
+    // Check only the scenarios from the VU's last one in this thread onwards. Earlier ones were checked at that time.
     const last = earlier.findIndex((one) => one.scenario === before?.scope.context.scenario);
     const hasStayed = earlier.slice(Math.max(0, last)).every((one) => this.#wasAlwaysHere(one, context));
     if (hasMoved || !hasStayed || (before === undefined && leftIn !== undefined)) inTest.skip(elapsedMs);
@@ -96,7 +96,7 @@ export class VuPool {
   }
 }
 
-/** The graceful stop of the seat's scenario is over, but its executor may not have had its turn yet. */
+/** Takes the VU from a scenario whose graceful stop is over. Its executor may not have interrupted the VU yet. */
 function vacate(seat: Seat): void {
   seat.iteration?.interrupt();
   seat.isVacated = true;

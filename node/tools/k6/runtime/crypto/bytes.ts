@@ -1,6 +1,6 @@
 // Converts between the binary values of scripts and Node's buffers.
 
-/** Returns the bytes of a string or a binary value, without copying the latter. */
+/** Returns the bytes of a string or a binary value. A binary value is not copied. */
 export function bytesOf(input: unknown): Buffer {
   if (typeof input === "string") return Buffer.from(input);
   if (input instanceof ArrayBuffer) return Buffer.from(input);
@@ -8,7 +8,7 @@ export function bytesOf(input: unknown): Buffer {
   throw new TypeError(`invalid type ${input === null ? "null" : typeof input}, expected string or ArrayBuffer`);
 }
 
-/** The bytes are copied, because a small buffer shares its memory with others that a script must not see. */
+/** Copies the bytes, because a small `Buffer` shares its memory with other buffers that a script must not see. */
 export function arrayBufferOf(bytes: Uint8Array): ArrayBuffer {
   return new Uint8Array(bytes).buffer;
 }

@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
-/** The package's types describe its ES module. What `require` returns is the function itself. */
+/** The package's types describe its ES module, but `require` returns the `md4` function directly. */
 let library: typeof import("js-md4").md4 | undefined;
 
 const BLOCK_BYTES = 64;

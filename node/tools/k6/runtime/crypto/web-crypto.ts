@@ -23,7 +23,7 @@ function lenientImport([format, key, algorithm, ...rest]: unknown[]): unknown[] 
   return [format, material, withCurve, ...rest];
 }
 
-/** In k6 the properties of a key are its own, so that scripts can print them with `JSON.stringify`. */
+/** Makes a key's properties enumerable own properties, as in k6, so that `JSON.stringify` prints them. */
 function withOwnProperties(result: unknown): unknown {
   if (!isObject(result)) return result;
   for (const key of [result, result["publicKey"], result["privateKey"]]) {

@@ -26,7 +26,7 @@ function read(pem: unknown): X509Certificate {
   }
 }
 
-/** Node writes a name as one `KEY=value` for each line, and puts a backslash before special characters. */
+/** Splits a distinguished name. Node writes one `KEY=value` per line and escapes special characters with `\`. */
 function partsOf(name = ""): { key: string; value: string }[] {
   return [...name.matchAll(/^([^=\n]+)=(.*)$/gm)].map(([, key, value]) => ({
     key: key!,

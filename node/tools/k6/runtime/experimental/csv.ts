@@ -1,4 +1,4 @@
-// Implements `k6/experimental/csv`, which reads the records of a file of `k6/experimental/fs`.
+// Implements `k6/experimental/csv`, which parses a file that was opened with `k6/experimental/fs`.
 
 import { parse } from "csv-parse/sync";
 import { File, unreadBytes } from "./fs.ts";
@@ -14,7 +14,7 @@ interface Options {
 
 type CsvRecord = Readonly<string[] | Record<string, string>>;
 
-/** The parsers of a thread share the records of a file. */
+/** Caches parsed records by file and options, so that all parsers in a thread share them. */
 const recordsByFile = new WeakMap<ArrayBufferLike, Map<string, readonly CsvRecord[]>>();
 
 function parseRecords(bytes: Uint8Array, options: Options): readonly CsvRecord[] {
@@ -58,7 +58,7 @@ class Parser {
   }
 }
 
-/** As in k6, `parse` gives a SharedArray. `share` returns the one of a name, and builds it if it is new. */
+/** As in k6, `parse` returns a SharedArray. `share` looks up a SharedArray by name and builds it on first use. */
 export function createCsvModule(share: (name: string, build: () => unknown) => unknown) {
   const parseFile = async (file: unknown, options?: Options): Promise<unknown> => {
     const bytes = bytesOf(file);

@@ -1,10 +1,10 @@
-// Implements `k6/experimental/fs`, which reads an opened file in parts without a copy for each VU.
+// Implements `k6/experimental/fs`, which lets VUs read a file in chunks without each VU holding a copy.
 
 import { basename } from "node:path";
 
 const SeekMode = { Start: 0, Current: 1, End: 2 } as const;
 
-/** Returns the bytes from the position of a file to its end. Scripts must not see them, because all VUs share them. */
+/** Returns the rest of the file from its current position. All VUs share these bytes, so scripts must not get them. */
 export let unreadBytes: (file: File) => Uint8Array;
 
 export class File {
@@ -32,7 +32,7 @@ export class File {
   }
 
   async seek(offset: number, whence: number): Promise<number> {
-    // In k6 the end is the last byte, and not the position after it.
+    // In k6, `SeekMode.End` is relative to the last byte, not to the position after it.
     const position = [0, this.#position, this.#bytes.length - 1][whence]! + offset;
     if (!Number.isInteger(position)) throw new TypeError("seek() takes a whole number and a SeekMode");
     if (position < 0 || position > this.#bytes.length) throw new TypeError("seek() cannot move outside the file");

@@ -4,18 +4,18 @@ import * as web from "node:stream/web";
 
 /** What the streams need from a VU's event loop. */
 export interface StreamLoop {
-  /** Calls into the script in a turn of its own, so that the task may block. */
+  /** Runs script code as a separate task of the event loop, so that the code may make blocking calls. */
   callBack(task: () => unknown): Promise<unknown>;
   /** Keeps the iteration open until the promise has settled. */
   track<T>(promise: Promise<T>): Promise<T>;
 }
 
-/** A stream waits for the results of these methods. It calls `start` from its constructor, which cannot wait. */
+/** A stream awaits these methods, so they may block. `start` may not, because the stream's constructor calls it. */
 const AWAITED_METHODS = ["pull", "cancel", "write", "close", "abort"];
 
 export function createStreamsModule(loop: StreamLoop) {
   function adapted(source: Record<string, unknown> = {}): object {
-    // The stream calls the methods from microtasks, which must still belong to the iteration.
+    // Keep the iteration open until the pending microtasks have run, because the stream calls `source` from them.
     void loop.track(Promise.resolve());
     const methods = [...AWAITED_METHODS, "start"].flatMap((name) => {
       const method = source[name];

@@ -1,4 +1,4 @@
-// The connection of one client from `connect` to `close`, and the base of everything that a script sends on it.
+// Defines a gRPC client's connection (from `connect` to `close`) and the base class of the calls made on it.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import type { Call, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
@@ -10,7 +10,7 @@ import type { Destination, Step } from "./destination.ts";
 import type { ScriptRequest } from "./operation.ts";
 import type { ConnectParams } from "./params.ts";
 
-/** A call without a timeout has the longest one that a timer allows. */
+/** Stands in for "no timeout". It is about the longest delay that a timer accepts. */
 const NO_TIMEOUT_MS = 2 ** 31 - 2;
 
 let channels = 0;
@@ -19,10 +19,10 @@ export class Channel {
   readonly vu: Vu;
   readonly destination: Destination;
   readonly params: ConnectParams;
-  /** The HTTP/2 client keeps connections by a scenario's key and a VU's number, for which a channel has its own. */
+  /** The HTTP/2 client pools by scenario key and VU number. These two replace them to give a channel its own pool. */
   readonly poolKey: string;
   readonly poolNumber = channels++;
-  /** These calls have not ended. Those of an interrupted iteration stay, but are stale. */
+  /** The calls in progress. Calls of an interrupted iteration stay in the list, with `isStale` true. */
   readonly calls: ChannelCall[] = [];
 
   constructor(vu: Vu, destination: Destination, params: ConnectParams) {
@@ -42,12 +42,12 @@ export class Channel {
   }
 }
 
-/** The session sends the request through `carry`, which passes this object on as its sink. */
+/** One gRPC call. The session sends it by calling `carry`, and this object relays the driver's events to the session. */
 export abstract class ChannelCall implements Caller, Sink {
   readonly vu: number;
   readonly scenarioKey: string;
   protected readonly channel: Channel;
-  /** This is the session's sink. It is null while the request waits for the lease, and once it has ended. */
+  /** The session's sink. It is null before the session sends the request (it may await the lease) and after the end. */
   protected sink: Sink | null = null;
   readonly #epoch: number;
 
@@ -88,7 +88,7 @@ export abstract class ChannelCall implements Caller, Sink {
     this.onEnd(exchange!);
   }
 
-  /** Only a refusal cuts a script's iteration short. */
+  /** For scripts, the session only calls this when a request was refused, so `refusal` is always set. */
   onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     const { vu, destination } = this.channel;
     vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(destination.origin, refusal!) });

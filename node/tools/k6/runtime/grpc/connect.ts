@@ -1,4 +1,4 @@
-// Opens the connection of a client, and asks the target for its types if the script wants that.
+// Opens a gRPC client's connection and, with `reflect: true`, loads the target's types by server reflection.
 
 import type { Call, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import { Reflection, REFLECTION_PATHS, UNIMPLEMENTED } from "../../../../protocols/grpc/reflection.ts";
@@ -7,7 +7,7 @@ import type { Http2Request } from "../../../../protocols/http/h2/duplex.ts";
 import { type Channel, ChannelCall } from "./channel.ts";
 import { type Definitions, libraryOf } from "./definitions.ts";
 
-/** With `reflection`, the request is a stream of questions. Without it, the request only waits for the connection. */
+/** The call that `connect` makes. It runs server reflection if `reflection` is set, and otherwise only connects. */
 class Opening extends ChannelCall {
   readonly #reflection: Reflection | null;
   readonly #ended = Promise.withResolvers<Exchange>();
@@ -17,7 +17,7 @@ class Opening extends ChannelCall {
     this.#reflection = reflection;
   }
 
-  /** Never resolves if the iteration ends first. */
+  /** Sends the call. The promise never resolves if the iteration ends before the call does. */
   run(path: string): Promise<Exchange> {
     const { destination, params } = this.channel;
     const step = destination.stepOf(path, params.reflectMetadata, params.timeoutMs);
@@ -25,7 +25,7 @@ class Opening extends ChannelCall {
     return this.#ended.promise;
   }
 
-  /** `connect` blocks the VU, so nothing can close the client meanwhile. */
+  /** There is nothing to cancel: `connect` blocks the VU, so the script cannot close the client meanwhile. */
   override cancel(): void {}
 
   protected override open(request: PreparedRequest, nowMs?: number): Call {
@@ -44,7 +44,7 @@ class Opening extends ChannelCall {
   }
 }
 
-/** Resolves to the reflected methods, to null without `reflect`, or to the reason of a failure. */
+/** Resolves to an error message on failure. Otherwise resolves to the reflected methods, or null without `reflect`. */
 export async function connect(channel: Channel): Promise<Definitions | string | null> {
   if (!channel.params.reflect) {
     const exchange = await new Opening(channel, null).run("/(connect)");

@@ -1,4 +1,4 @@
-// Loads the methods that a script's clients can call, once for all VUs of a thread. No type generates code.
+// Loads the gRPC method definitions that a script's clients can call, once per thread, without generating code.
 
 import { posix } from "node:path";
 import type { Root } from "protobufjs";
@@ -25,11 +25,11 @@ const WELL_KNOWN = ["any", "duration", "empty", "field_mask", "struct", "timesta
   .map((name) => `import "google/protobuf/${name}.proto";`)
   .join("");
 
-/** The methods of one set of files, by a path such as `/shop.Orders/Get`. */
+/** The gRPC methods that a set of .proto files defines, looked up by a path such as `/shop.Orders/Get`. */
 export class Definitions {
   readonly root: Root;
   readonly paths: ReadonlySet<string>;
-  /** `load` returns these. All VUs share them, so they are frozen. */
+  /** The method descriptions that `client.load()` returns. They are frozen because all VUs share them. */
   readonly infos: readonly object[];
   readonly #methods = new Map<string, Rpc>();
 
@@ -60,7 +60,7 @@ function infoOf(root: Root, path: string): object {
 
 let builtIn: Definitions | undefined;
 
-/** These are the health service and the types of error details, which need no file. */
+/** Returns the definitions that need no .proto file: the health service and the types of error details. */
 export function builtInDefinitions(): Definitions {
   if (builtIn !== undefined) return builtIn;
   const sources = [textSource("health", HEALTH), textSource("all", WELL_KNOWN), ...ERRORS.map((n) => commonSource(n)!)];
@@ -107,7 +107,7 @@ export class Library {
     });
   }
 
-  /** Every `connect` with `reflect` asks the target, but equal answers are turned into types only once. */
+  /** Caches the result of server reflection by its digest, so identical answers are converted to types only once. */
   reflected(digest: string, build: () => Root): Definitions {
     return this.#once(`reflected ${digest}`, build);
   }
@@ -121,7 +121,7 @@ export class Library {
     return definitions;
   }
 
-  /** The files are read as by `open`, so the publisher sends them along with the script. */
+  /** Finds a .proto file. It is read like a file passed to `open()`, so it is sent to the agents with the script. */
   #find(folders: readonly string[], name: string): Source | null {
     for (const folder of folders) {
       const path = posix.isAbsolute(name) ? name : posix.join(folder, name);
@@ -136,7 +136,7 @@ export class Library {
   }
 }
 
-/** More sets of types than this are built anew each time, which only a target with ever new descriptors causes. */
+/** Limits the cache of definitions. Only a target whose reflection answers keep changing can reach this limit. */
 const MAX_DEFINITIONS = 200;
 
 function attempt<T>(what: string, act: () => T): T {

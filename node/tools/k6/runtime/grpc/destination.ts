@@ -1,4 +1,4 @@
-// Remembers, for all VUs of a scenario, what the calls to one address have in common: its route, tags and headers.
+// Caches the network settings, tags and headers of the gRPC calls to one address, for all VUs of a scenario.
 
 import { createPrivateKey } from "node:crypto";
 import { getCACertificates } from "node:tls";
@@ -13,17 +13,17 @@ import type { TagSet } from "../vu/tags.ts";
 import { CallOperation, ConnectOperation } from "./operation.ts";
 import type { ConnectParams, TlsParams } from "./params.ts";
 
-/** A client has one connection for up to this many calls at once, unless the target allows fewer. */
+/** Each gRPC client uses one connection for up to `streams` concurrent calls, or fewer if the target says so. */
 const HTTP: HttpOptions = { version: 2, streams: 1000, pool: "per-vu" };
-/** The cache starts afresh at this size, which only made-up addresses or certificates reach. */
+/** The cache of destinations is cleared at this size, which only generated addresses or certificates reach. */
 const MAX_DESTINATIONS = 1000;
 
-/** The HTTP/2 client caches the encoded headers of a method by this object, for as long as they stay the same. */
+/** Cached data for one gRPC method. The HTTP/2 client also uses this object as its cache key for encoded headers. */
 export class Step {
   metadata: readonly string[] = [];
   timeoutMs: number | null | undefined;
   headers: readonly string[] = [];
-  /** These are the JSON of the latest request message, and its bytes. */
+  /** The most recent request message: `text` is its JSON, and `bytes` is its encoded form. */
   text = "";
   bytes: Buffer | null = null;
   readonly operations = new WeakMap<TagSet, CallOperation>();
@@ -64,8 +64,8 @@ export class Destination {
   }
 
   /**
-   * Adds k6's tags of a call. The path becomes the tag `name`, unless the script has set that. `scope` is that of the
-   * call, because a client stays connected when a later scenario takes its VU.
+   * Returns the operation that records a call, with k6's gRPC tags. The `name` tag defaults to `path`. The caller
+   * passes its own `scope`, because a client stays connected when a later scenario reuses its VU.
    */
   operationOf(scope: Scope, step: Step, path: string, tags: TagSet): CallOperation {
     let operation = step.operations.get(tags);
@@ -91,7 +91,7 @@ function originOf(address: string, isPlain: boolean): string {
   return url.origin;
 }
 
-/** As in k6, `cacerts` are trusted besides the system's authorities, and the proxy variables do not apply. */
+/** As in k6, `cacerts` are trusted in addition to the system's CAs, and proxy environment variables are ignored. */
 function networkFor(scope: Scope, { cert, key, password, cacerts }: TlsParams): Network {
   if (cacerts !== undefined) trustSystem();
   const own = {

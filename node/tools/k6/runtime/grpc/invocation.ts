@@ -1,4 +1,4 @@
-// Carries one unary call of a script through its session.
+// Sends one unary gRPC call of a script through the VU's session.
 
 import type { Call, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
@@ -13,13 +13,13 @@ import type { CallOperation, ScriptRequest } from "./operation.ts";
 import type { CallParams } from "./params.ts";
 import { bytesOf, Response, textOf } from "./response.ts";
 
-/** This is the default of k6. */
+/** k6's default timeout for a unary call. */
 const TIMEOUT_MS = 120_000;
 const NO_BODY = Buffer.alloc(0);
 export const OVER_SEND_LIMIT = errorDetail("too_large", "not sent: the gRPC message is larger than maxSendSize");
 
 export class Invocation extends ChannelCall implements Staged {
-  /** This never settles if the iteration ends first. */
+  /** This promise never settles if the iteration ends before the call does. */
   readonly response: Promise<Response>;
   readonly #rpc: Rpc;
   readonly #discards: boolean;

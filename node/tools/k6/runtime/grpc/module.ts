@@ -16,7 +16,7 @@ import { ScriptStream } from "./stream.ts";
 
 const HEALTH_CHECK = "/grpc.health.v1.Health/Check";
 
-/** k6 spells these as Go's library does, and keeps a misspelt name from an earlier version. */
+/** The status names are spelt as in Go's gRPC library. k6 keeps the misspelt "Unkown" from an earlier version. */
 const CONSTANTS = {
   ...Object.fromEntries(GRPC_CODES.map(([name], code) => [`Status${goNameOf(name)}`, code])),
   HealthCheckUnknown: 0,
@@ -61,7 +61,7 @@ class ClientState {
     const params = connectParamsOf(given);
     const channel = new Channel(vu, destinationOf(vu.scope!, String(address), params), params);
     if (this.#channel?.isBusy === false) this.close();
-    // The error is made now, because only now does the stack show the script's line.
+    // Create the error before waiting, so that its stack trace includes the calling line of the script.
     const error = new Error();
     const connected = connect(channel).then((outcome) => {
       if (typeof outcome === "string") {
@@ -135,10 +135,10 @@ class ClientState {
 }
 
 const paths = new Map<unknown, string>();
-/** Only made-up names of methods fill the cache, which then starts afresh. */
+/** The `paths` cache is cleared at this size, which only generated method names reach. */
 const MAX_PATHS = 1000;
 
-/** The paths are remembered, because a string that is built anew must be hashed anew for every lookup. */
+/** Returns the method name with a leading slash. It is cached because V8 rehashes every new string in a lookup. */
 function pathOf(method: unknown): string {
   let path = paths.get(method);
   if (path !== undefined) return path;

@@ -1,4 +1,4 @@
-// Records the gRPC calls of a script that share their tags.
+// Records the metrics of a script's gRPC calls. Calls with the same tags share one operation.
 
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
@@ -9,7 +9,7 @@ import { GRPC_CODES, numberOfCode } from "../../../../plan/schema/grpc-codes.ts"
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 
-/** A request of a script brings along the code that puts it on its client's connection. */
+/** A script's gRPC request. Its `carrier` sends it on the connection of the client that made the call. */
 export interface ScriptRequest extends PreparedRequest {
   readonly carrier: { carry(request: PreparedRequest, sink: Sink, nowMs?: number): Call };
 }
@@ -19,13 +19,13 @@ const DRIVER: Driver = {
   close() {},
 };
 
-/** A call that the generator itself could not make has no code, and a script sees it as UNAVAILABLE. */
+/** Returns the gRPC status code. A call that failed locally has none, and the script sees it as UNAVAILABLE. */
 export function codeOf(exchange: Exchange): number {
   const code = Number(exchange.header("grpc-status") ?? Number.NaN);
   return code < GRPC_CODES.length && (code > 0 || exchange.error === null) ? code : numberOfCode("UNAVAILABLE");
 }
 
-/** A call fails unless it ends as OK, or as CANCELLED, which is how a script ends a stream by closing its client. */
+/** OK and CANCELLED count as success. CANCELLED is the normal result when a script closes a client to end a stream. */
 const EVALUATION = {
   ...NO_EVALUATION,
   isExpected: (exchange: Exchange) => codeOf(exchange) <= numberOfCode("CANCELLED"),
@@ -38,7 +38,7 @@ function baseOf({ context, scenario }: Scope, set: TagSet): OperationBase {
   return { name: name.value, protocol: "grpc", driver: DRIVER, evaluation: EVALUATION, context, failures };
 }
 
-/** The tag `status` is the HTTP status that the code counts as, as in plans. `grpc_status` is k6's `status`. */
+/** Records gRPC calls. As in plans, the `status` tag is the equivalent HTTP status; `grpc_status` has k6's value. */
 export class CallOperation extends Operation {
   override readonly ifUnread = "fail";
   readonly #base: OperationBase;
@@ -58,7 +58,7 @@ export class CallOperation extends Operation {
   }
 }
 
-/** Connecting and reflection are no calls of the script, so only their bytes count. A failure is an exception. */
+/** Records only the bytes of connecting and reflection, which are not calls. A failure is thrown to the script. */
 export class ConnectOperation extends Operation {
   override readonly isTraced = false;
   override readonly ifUnread = "fail";

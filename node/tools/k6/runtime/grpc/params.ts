@@ -24,7 +24,7 @@ export interface ConnectParams {
 }
 
 export interface CallParams {
-  /** Names and values alternate. */
+  /** The metadata as alternating names and values. */
   readonly metadata: readonly string[];
   readonly tags: unknown;
   readonly timeoutMs: number | null;
@@ -39,7 +39,7 @@ const NO_METADATA: readonly string[] = [];
 const NO_PARAMS: CallParams = { metadata: NO_METADATA, tags: undefined, timeoutMs: null, discardsResponse: false };
 const CONNECT_KEYS = "plaintext reflect reflectMetadata timeout maxReceiveSize maxSendSize authority tls".split(" ");
 const CALL_KEYS = ["metadata", "tags", "timeout", "discardResponseMessage"];
-/** gRPC's clients leave these out of the metadata, because they set them themselves. */
+/** These headers are dropped from a script's metadata, because a gRPC client sets them itself. */
 const RESERVED = /^(?:content-type|user-agent|te|host|grpc-(?:timeout|encoding|status|message(?:-type)?))$/;
 
 export function connectParamsOf(given: unknown): ConnectParams {
@@ -80,7 +80,7 @@ function valuesOf(given: unknown, keys: readonly string[], use: string): Values 
   return values;
 }
 
-/** A number is in milliseconds, and 0 stands for the default. */
+/** Parses a timeout. A plain number is milliseconds. Returns null, meaning the default, for 0 or no value. */
 function timeoutOf(value: unknown): number | null {
   if (value === undefined || value === null) return null;
   const read = readDuration(typeof value === "number" || /^\d+$/.test(String(value)) ? `${String(value)}ms` : value);

@@ -19,7 +19,7 @@ type Fields = Exchange & { trailers?(): readonly string[] };
 const NO_BYTES = new Uint8Array(0);
 const NOT_METADATA = /^(?::|grpc-(?:status|message|encoding)$)/;
 
-/** JSON has no NaN and no infinities, which ProtoJSON writes as strings. */
+/** Serialises a request message as JSON. NaN and the infinities become strings, as in ProtoJSON. */
 export function textOf(message: unknown): string {
   if (typeof message !== "object" || message === null) throw new TypeError("request cannot be nil; pass an object");
   const text = JSON.stringify(message);
@@ -51,7 +51,7 @@ function detailsOf(exchange: Exchange): unknown[] {
   }
 }
 
-/** The metadata is built when it is read, because few scripts do. */
+/** The result of a unary call. `headers` and `trailers` are built on first use, because few scripts read them. */
 export class Response {
   readonly status: number;
   readonly message: unknown;
@@ -81,7 +81,7 @@ export class Response {
   }
 }
 
-/** A response that has its status in its headers consists of trailers only. */
+/** Splits the fields into headers and trailers. With `grpc-status` in the headers (Trailers-Only), all are trailers. */
 function metadataOf(http: Fields): [Metadata, Metadata] {
   const all = http.headers?.() ?? [];
   const trailersAt = http.header("grpc-status") === null ? all.length - (http.trailers?.().length ?? 0) : 0;

@@ -29,10 +29,10 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   #taken = 0;
   #isEnded = false;
   #stream: GrpcStream | null = null;
-  /** This is set if the script's side has ended the stream early. */
+  /** The error with which the client ended the stream early, or null if it has not done so. */
   #ownError: GrpcError | null = null;
 
-  /** The iteration lasts until the stream has ended. */
+  /** Starts the stream, and keeps the iteration open until the stream has ended. */
   constructor(channel: Channel, path: string, rpc: Rpc, params: CallParams, tags: TagSet) {
     super(channel);
     const { destination, vu } = channel;
@@ -110,7 +110,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     return this.#stream.start(destination.http2, nowMs);
   }
 
-  /** The script may be on the stack, and may not have added its listeners yet. */
+  /** Emit the final events asynchronously: the script may still be running and may not have added its listeners yet. */
   protected override onEnd(exchange: Exchange): void {
     const { loop } = this.channel.vu;
     const error = this.#ownError ?? (codeOf(exchange) === 0 ? null : errorOf(exchange));

@@ -6,7 +6,7 @@ import { attribute, type Node } from "./tree.ts";
 function typed(text: string | undefined): unknown {
   if (text === undefined || ["", "null", "undefined"].includes(text)) return undefined;
   if (text === "true" || text === "false") return text === "true";
-  // A text such as "1.50" stays a text, because the number would not give it back.
+  // Convert to a number only if that loses nothing. "1.50", for example, stays a string.
   if (/^-?\d/.test(text)) return String(Number(text)) === text ? Number(text) : text;
   if (!/^[[{]/.test(text)) return text;
   try {

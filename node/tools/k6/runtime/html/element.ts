@@ -25,7 +25,7 @@ export interface Page {
 const XHTML = "http://www.w3.org/1999/xhtml";
 const NODE_TYPES: Readonly<Record<string, number>> = { text: 3, comment: 8, root: 9, directive: 10 };
 
-/** These two functions give the other files of this folder what scripts must not see. */
+/** `nodeOf` and `pageOf` give other modules access to an element's private fields, which scripts must not see. */
 export let nodeOf: (element: Element) => Node;
 export let pageOf: (element: Element) => Page;
 
@@ -141,7 +141,7 @@ export class Element {
     return this.namespaceURI() === XHTML;
   }
 
-  /** k6 compares the content only. */
+  /** As in k6, this compares only the inner HTML, and ignores the tag and attributes. */
   isEqualNode(other: unknown): boolean {
     return other instanceof Element && other.innerHTML() === this.innerHTML();
   }

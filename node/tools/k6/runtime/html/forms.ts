@@ -36,8 +36,8 @@ export function valueOf(node: Node): FormValue["value"] {
 }
 
 /**
- * Unlike a browser, k6 heeds `checked` and `disabled` only if the value repeats the name. A script must send the same
- * fields here as there.
+ * Unlike a browser, k6 only recognises `checked="checked"` and `disabled="disabled"`. We do the same, so that a script
+ * submits the same fields as under k6.
  */
 function isSubmitted(node: Node): boolean {
   if (!attribute(node, "name") || attribute(node, "disabled") === "disabled") return false;
@@ -45,7 +45,7 @@ function isSubmitted(node: Node): boolean {
   return !isToggle(node) || attribute(node, "checked") === "checked";
 }
 
-/** Returns the fields of the forms among the nodes, or else of the nodes that are controls themselves. */
+/** Returns the fields of the forms in `nodes`. If there is no form, the controls in `nodes` are used directly. */
 export function formValues(nodes: readonly Node[]): FormValue[] {
   const isControl = matching("input,select,textarea,keygen");
   const controls = nodes.some(matching("form"))

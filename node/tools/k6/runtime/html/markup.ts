@@ -1,4 +1,4 @@
-// Writes nodes as HTML in the spelling of k6, because scripts compare that text and send it in forms.
+// Serialises nodes to HTML exactly as k6 does, because scripts compare the result and send it in forms.
 
 import { isTag, isText } from "domhandler";
 import { childNodes, type Node, nodeName } from "./tree.ts";

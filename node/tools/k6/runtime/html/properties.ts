@@ -7,7 +7,7 @@ import { attribute, descendants, documentOf, elementsAlong, matching, type Node 
 export type Property = (node: Node, page: Page) => unknown;
 export type Properties = Readonly<Record<string, Property>>;
 
-/** Makes a property for each name in a list. Its attribute is the name in lower case, or follows a colon. */
+/** Defines a property for each space-separated entry: `name` reads the lower-cased attribute, `name:attr` reads `attr`. */
 function reflecting(names: string, read: (value: string | undefined, page: Page) => unknown): Properties {
   return Object.fromEntries(
     names.split(" ").map((entry): [string, Property] => {
@@ -24,14 +24,14 @@ export const words = (names: string): Properties => reflecting(names, (value) =>
 export const integers = (names: string, fallback = 0): Properties =>
   reflecting(names, (value) => (/^[+-]?\d+$/.test(value ?? "") ? Number(value) : fallback));
 
-/** The attribute counts only if it is one of the keywords. */
+/** Defines properties that return the attribute if it is one of the words in `others`, and `fallback` if not. */
 export const keywords = (names: string, fallback: string | undefined, others: string): Properties =>
   reflecting(names, (value) => (others.split(" ").includes(value ?? "") ? value : fallback));
 
 export const urls = (names: string): Properties =>
   reflecting(names, (value, page) => (value === undefined ? "" : resolve(value, page)));
 
-/** An absolute URL is returned as it was written, as in k6. */
+/** Resolves a link against the page's URL. As in k6, an absolute URL is returned unchanged. */
 export function resolve(reference: string, { url }: Page): string {
   if (url === "" || /^[a-z][a-z\d+.-]*:/i.test(reference)) return reference;
   return URL.parse(reference, url)?.href ?? "";
@@ -87,7 +87,7 @@ export const many =
 
 export const allBelow = (selector: string): Property => many((node) => below(node, selector));
 
-/** Gives the position of an element among the `peers` in its nearest `container`. */
+/** Defines a property: the element's index among the `peers` in its nearest `container`. Both are CSS selectors. */
 export function position(container: string, peers: string, fallback = -1): Property {
   return (node) => {
     const parent = above(node, container);

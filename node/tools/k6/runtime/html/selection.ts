@@ -48,7 +48,7 @@ function forItems<T>(
       try {
         results.push(yield (callback as Callback)(index, item));
       } catch (error) {
-        // The `map` of k6 leaves out the items for which the callback throws.
+        // As in k6, `map` skips the items for which the callback throws.
         if (method !== "map") throw error;
       }
     }
@@ -101,7 +101,7 @@ export class Selection {
     return this.#related((node) => nearestElement(node, direction) ?? [], filter);
   }
 
-  /** Tells `finish` for each node whether it matches a selector, a selection or a callback. */
+  /** Tests each node against a selector, a selection or a callback, and passes the list of results to `finish`. */
   #tested<T>(method: string, test: unknown, finish: (passed: unknown[]) => T): T {
     if (typeof test === "function") return forItems(method, this.toArray(), test, finish);
     return finish(this.#nodes.map(Selection.#test(test)));

@@ -8,7 +8,7 @@ import { adapter } from "parse5-htmlparser2-tree-adapter";
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;
 
-/** A script can build selectors from data. More entries would save compilations and cost memory in each thread. */
+/** Limits the cache, since scripts can generate selectors. A larger cache compiles less but takes more memory. */
 const MAX_CACHED_SELECTORS = 1000;
 
 /** k6 treats the content of a `<template>` as its children, so that selectors find it. */
@@ -63,7 +63,7 @@ function walk(root: Node, visit: (node: Node) => void): void {
   }
 }
 
-/** Returns the elements in one direction from a node, nearest first, and ends before one that passes `until`. */
+/** Returns the elements in one direction from `node`, nearest first, stopping before the first that matches `until`. */
 export function elementsAlong(node: Node, direction: "next" | "prev" | "parent", until?: NodeTest): Node[] {
   const found: Node[] = [];
   for (let other: Node | null = node[direction]; other !== null; other = other[direction]) {
@@ -94,7 +94,7 @@ const ownText = (element: Element): string =>
 
 const patternOf = (hex: string | null | undefined): RegExp => new RegExp(Buffer.from(hex ?? "", "hex").toString());
 
-/** k6 has these pseudo-classes beyond CSS. The first two compare text without regard to case. */
+/** k6's non-standard pseudo-classes. `contains` and `containsown` ignore case. */
 const PSEUDOS = {
   contains: (element: Element, part?: string | null) => includes(textOf(element), part),
   containsown: (element: Element, part?: string | null) => includes(ownText(element), part),
@@ -102,7 +102,7 @@ const PSEUDOS = {
   patternown: (element: Element, hex?: string | null) => patternOf(hex).test(ownText(element)),
 };
 
-/** `:matches()` holds a regular expression, which the parser of selectors passes on unchanged only as hexadecimal. */
+/** Rewrites k6's `:haschild()` and `:matches()`. The regex is hex-encoded so the selector parser leaves it intact. */
 function inStandardSyntax(selector: string): string {
   return selector
     .replace(/:haschild\(/gi, ":has(> ")

@@ -8,14 +8,14 @@ import type { Credentials } from "./url.ts";
 
 const require = createRequire(import.meta.url);
 
-/** Takes the `www-authenticate` values of each 401 response. Gives the next `authorization`, or null to give up. */
+/** Called with the `www-authenticate` values of each 401. Returns the next `authorization`, or null to give up. */
 export type Authenticator = (challenges: readonly string[], hop: Hop) => string | null;
 
 export function basicOf({ user, password }: Credentials): string {
   return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
 }
 
-/** Returns null for a scheme that sends its credentials without being asked. */
+/** Returns null for a scheme that needs no challenge, such as basic authentication. */
 export function authenticatorOf(scheme: string, credentials: Credentials | null): Authenticator | null {
   if (scheme === "digest") return digestAuthenticator(credentials ?? { user: "", password: "" });
   if (scheme !== "ntlm" || credentials === null) return null;

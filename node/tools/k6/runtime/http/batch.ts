@@ -20,7 +20,7 @@ export function batch(sender: Sender, args: readonly unknown[]): unknown {
   try {
     for (const key of keys) requests.push(requestOf(sender, ...argumentsOf(key, Reflect.get(all, key))));
   } catch (error) {
-    // As in k6, one invalid request keeps all of them from being sent.
+    // As in k6, if one request is invalid, no request of the batch is sent.
     const invalid = invalidResponseOf(sender, error);
     return shaped(
       keys.map((_, i) => (i > requests.length ? null : i < requests.length ? new Response(null, null, send) : invalid)),
@@ -48,7 +48,7 @@ function methodOf(method: unknown): string {
   throw new InvalidRequest(`invalid method type '${typeof method}'`);
 }
 
-/** Waits for every request, and is then rejected with the first error of one that is to throw. */
+/** Sends the requests and waits for all of them. If any of them throws, the promise rejects with the first error. */
 function sendAll({ vu }: Sender, requests: readonly ScriptRequest[]): Promise<Response[]> {
   const { batch: limit, batchPerHost } = vu.script.options;
   const { promise, resolve, reject } = Promise.withResolvers<Response[]>();

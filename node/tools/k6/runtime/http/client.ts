@@ -1,4 +1,4 @@
-// Remembers, for all VUs of a scenario, what their requests have in common: parsed URLs, operations and encoded heads.
+// Caches parsed URLs, operations and encoded request headers for all VUs of a scenario.
 
 import type { Driver, HttpOptions, PreparedRequest } from "../../../../engine/base/driver.ts";
 import type { Network } from "../../../../engine/base/network.ts";
@@ -12,16 +12,16 @@ import { areEqual, asksForWebSocket, sendable } from "./headers.ts";
 import { ScriptOperation } from "./operation.ts";
 import { type ParsedUrl, parseUrl } from "./url.ts";
 
-/** A set of tags remembers this many operations, which only made-up methods or statuses exceed. */
+/** Limits the operations cached per tag set. Only generated methods or lists of expected statuses exceed it. */
 const MAX_OPERATIONS_PER_SET = 16;
-/** A full cache of URLs starts afresh after this many misses. With fewer, URLs that never repeat cost more garbage. */
+/** A full URL cache is cleared after this many misses. Clearing more often creates more garbage for unique URLs. */
 const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
 /** The encoded request is kept for each URL only if its body is at most this long. */
 const MAX_CACHED_BODY_LENGTH = 4096;
-/** These are the waits of Go's HTTP/2 client. */
+/** The delays before retrying a refused HTTP/2 stream. They match Go's client, which k6 uses. */
 const REFUSAL_WAITS_MS = [0, 1000, 2000, 4000, 8000, 16_000, 32_000];
 
-/** The drivers cache the encoded head of a request by this object, for as long as its headers stay the same. */
+/** The headers last sent to a URL. The drivers also use this object as their cache key for encoded headers. */
 class Step {
   headers: readonly string[] = [];
   sent: readonly string[] = [];
@@ -29,17 +29,17 @@ class Step {
   request: PreparedRequest | null = null;
 }
 
-/** A URL with what its latest request needed, which the next one most likely needs again. */
+/** A parsed URL. It caches the tags, operation and headers of its last request, which the next is likely to reuse. */
 export class Target {
   /** This is the URL as the script wrote it. */
   readonly text: string;
   readonly url: ParsedUrl;
-  /** A VU asked for this target after this one. Both are in the cache, or the links would keep all URLs alive. */
+  /** The target that was requested after this one. Only cached targets are linked, or the chain would leak memory. */
   next: Target | null = null;
   isCached = false;
   tags: TagSet | null = null;
   operation: ScriptOperation | null = null;
-  /** Only a URL in the cache gets a step of its own. */
+  /** Only cached targets have their own `Step`. All others share `HttpClient`'s `#firstUse`. */
   step: Step | null = null;
   #site: URL | null = null;
 
@@ -48,7 +48,7 @@ export class Target {
     this.url = parseUrl(text);
   }
 
-  /** The cookie jar takes the URL in this form. */
+  /** The URL as a `URL` object, which the cookie jar needs. */
   get site(): URL {
     return (this.#site ??= new URL(this.url.origin + this.url.path));
   }
@@ -98,7 +98,7 @@ export class HttpClient {
 
   /** Throws an InvalidRequest if the text is not a URL. `previous` is the target that the VU asked for last. */
   targetOf(url: string, previous: Target | null = null): Target {
-    // Scripts repeat their order, and V8 compares a string that was just joined faster than it finds it in a Map.
+    // Try the URL that followed `previous` last time. Comparing a newly built string is faster than a Map lookup.
     const expected = previous?.next ?? null;
     if (expected !== null && expected.text === url) return expected;
     const target = wasSeenLately(url) ? (this.#targets.get(url) ?? this.#add(url)) : new Target(url);
@@ -120,7 +120,7 @@ export class HttpClient {
     return target;
   }
 
-  /** The URL becomes the tag `name`, unless the script has set that. */
+  /** Returns the operation that records this request. The `name` tag defaults to the URL. */
   operationOf({ method, target }: Hop, tags: TagSet, expected: ExpectedStatuses | null): ScriptOperation {
     const latest = target.operation;
     if (target.tags === tags && latest!.method === method && latest!.expected === expected) return latest!;
@@ -157,7 +157,7 @@ export class HttpClient {
       timeoutMs,
       keepBody,
       keepHeaders: true,
-      // The drivers would keep the latest body of each step, which may be large.
+      // Use the shared step for a large body, because the drivers keep each step's last body in memory.
       step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
       http: step.needsHttp1 ? this.#http1 : this.#http,
       network: this.#network,
@@ -167,12 +167,12 @@ export class HttpClient {
   }
 }
 
-/** These are parts of the hashes of recent URLs. With fewer, more URLs that do repeat would displace each other. */
+/** A hash table of 16-bit fingerprints of recent URLs. In a smaller one, repeated URLs would evict each other more. */
 const recentHashes = new Uint16Array(2 ** 15);
 
 /**
- * Returns true if the URL is probably a repeated one. The others bypass the cache, because V8 copies each string that
- * is looked up in a Map into its old generation, which costs more than parsing the URL. The hash is FNV-1a.
+ * Returns true if the URL was probably seen recently (by its FNV-1a hash). Other URLs skip the cache, because V8 copies
+ * every string that is looked up in a Map into its old generation, which costs more than parsing the URL.
  */
 function wasSeenLately(url: string): boolean {
   let hash = 0x811c9dc5 | 0;
@@ -183,7 +183,7 @@ function wasSeenLately(url: string): boolean {
   return before === (hash & 0xffff);
 }
 
-/** Other scripts are spared the larger handshakes. */
+/** Returns true if the script or its tags may use OCSP. Only then is it requested, as it enlarges TLS handshakes. */
 function readsOcsp({ script, tags }: Scope): boolean {
   const { table } = tags;
   const isTag = table.isSelectedBy("ocsp_status") || table.recorder.sampler?.systemTags.has("ocsp_status") === true;

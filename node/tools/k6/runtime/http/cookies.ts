@@ -13,7 +13,7 @@ export interface RequestCookie {
 
 const stores = new WeakMap<object, CookieJar>();
 
-/** This is `http.CookieJar`. Its store is not a property, so that a script cannot reach it. */
+/** Implements `http.CookieJar`. The cookies are kept in `stores`, so that a script cannot access them directly. */
 export class ScriptJar {
   constructor() {
     stores.set(this, new CookieJar(false));
@@ -54,7 +54,7 @@ export function storeOf(jar: unknown): CookieJar | undefined {
   return stores.get(jar as object);
 }
 
-/** Stores `set-cookie` values. Unlike a browser, k6 keeps a secure cookie that was set without TLS, and no nameless one. */
+/** Stores `set-cookie` values. Unlike a browser, k6 accepts secure cookies without TLS and drops nameless cookies. */
 export function keep(jar: CookieJar, url: URL, values: readonly string[]): void {
   const secure = url.protocol === "https:" ? url : new URL(`https://${url.host}${url.pathname}`);
   jar.store(
@@ -63,7 +63,7 @@ export function keep(jar: CookieJar, url: URL, values: readonly string[]): void 
   );
 }
 
-/** Returns the `cookie` header of a request, in which its own cookies come before those of the jar. */
+/** Builds the `cookie` header from the request's `own` cookies, followed by the jar's `stored` cookies. */
 export function cookieHeaderOf(own: readonly RequestCookie[] | null, stored: string | null): string | null {
   if (own === null) return stored;
   const kept = pairsOf(stored).filter(([name]) => !own.some((cookie) => cookie.replace && cookie.name === name));
@@ -109,7 +109,7 @@ export function responseCookiesOf(values: readonly string[]): Record<string, obj
       max_age: maxAge === null ? 0 : maxAge > 0 ? maxAge : -1,
       expires: Number.isNaN(expires) ? NO_EXPIRY : expires,
     };
-    // k6's types promise these two names, although k6 itself has only the other spelling.
+    // Add the camel-case names that k6's type definitions declare, although k6 itself only has the snake-case ones.
     Object.defineProperties(cookie, { httpOnly: { value: cookie.http_only }, maxAge: { value: cookie.max_age } });
     cookies.set(name, [...(cookies.get(name) ?? []), cookie]);
   }

@@ -10,13 +10,13 @@ export function logRequest(vu: Vu, { method, origin, path, headers, body }: Prep
   log(vu, `Request:\n${method} ${path} HTTP/1.1`, [...host, ...headers], body);
 }
 
-/** A request that failed has no response. */
+/** Logs a response. Nothing is logged if the request failed without one. */
 export function logResponse(vu: Vu, exchange: Exchange, decodedBody: Buffer | null): void {
   if (exchange.error !== null) return;
   log(vu, `Response:\n${exchange.statusLine?.() ?? ""}`, exchange.headers?.() ?? [], decodedBody ?? exchange.body);
 }
 
-/** As in k6, the scheme of an authorization and the names and attributes of cookies stay. */
+/** Hides the secrets in a header. As in k6, the authorization scheme and cookie names and attributes stay visible. */
 function redacted(name: string, value: string): string {
   if (/^(proxy-)?authorization$/i.test(name)) return value.replace(/^(\S+ +)?.*/, "$1[REDACTED]");
   if (/^cookie$/i.test(name)) return value.replace(/(^|; *)([^=;]*=)?[^;]*/g, "$1$2[REDACTED]");
@@ -27,7 +27,7 @@ function redacted(name: string, value: string): string {
 function log(vu: Vu, head: string, headers: readonly string[], body: unknown): void {
   const valueOf = vu.script.options.redactsHttpDebug ? redacted : (_name: string, value: string) => value;
   const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${valueOf(name, headers[i + 1]!)}\n` : []));
-  // The log cuts a line anyway, after it has masked the secrets in it.
+  // Decode more than fits into a log line, because the log masks secrets first and only then truncates the line.
   const start = Buffer.isBuffer(body) ? body.toString("utf8", 0, 8 * MAX_LOG_LINE_LENGTH) : body;
   const shown = vu.script.options.httpDebug === "full" && typeof start === "string" ? start : "";
   vu.log("info", `${head}\n${lines.join("")}\n${shown}`);

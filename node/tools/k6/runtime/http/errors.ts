@@ -15,10 +15,10 @@ const HTTP2_STREAM = 1630;
 const LAST_HTTP2_CODE = 13;
 
 export const TIMED_OUT: Failure = { code: 1050, message: "request timeout" };
-/** k6 throws this whatever `throw` says, and records no sample of the request. */
+/** The failure for status 101. k6 throws it regardless of the `throw` option, and does not record the request. */
 export const SWITCHED: Failure = { code: GENERIC, message: "unsupported response status: 101 Switching Protocols" };
 
-/** The arguments of a request are invalid. k6 gives such a request status 0 instead of throwing, unless told to throw. */
+/** Thrown for invalid request arguments. As in k6, the script gets a response with status 0 unless `throw` is set. */
 export class InvalidRequest extends Error {
   readonly code: number;
 
@@ -28,7 +28,7 @@ export class InvalidRequest extends Error {
   }
 }
 
-/** These are matched against the `errorCode` of a failed exchange, of which Node has whole families. */
+/** Maps the `errorCode` of a failed exchange to k6's error. Patterns are used since Node has many similar codes. */
 const BY_CODE: readonly (readonly [RegExp, Failure])[] = [
   [/^ECONNREFUSED$/, { code: 1212, message: "dial: connection refused" }],
   [/^ETIMEDOUT$/, { code: 1211, message: "dial: i/o timeout" }],

@@ -1,9 +1,9 @@
-// The response callbacks of k6, which say what statuses count as a success.
+// Implements `http.expectedStatuses`, k6's response callback that says which statuses count as success.
 
 const MAX_CACHED_LISTS = 1000;
 
 export class ExpectedStatuses {
-  /** These are pairs of the lowest and the highest status of a range. */
+  /** The accepted status ranges as a flat list: min, max, min, max and so on. */
   readonly #bounds: readonly number[];
 
   constructor(bounds: readonly number[]) {
@@ -23,7 +23,7 @@ export class ExpectedStatuses {
 
 const known = new Map<string, ExpectedStatuses>();
 
-/** Equal lists give the same object, because operations are found by it. */
+/** Returns the same object for equal ranges, because cached operations are looked up by this object's identity. */
 function interned(bounds: readonly number[]): ExpectedStatuses {
   const key = bounds.join();
   if (!known.has(key)) {

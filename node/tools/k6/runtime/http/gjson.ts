@@ -8,11 +8,11 @@ type Json = unknown;
 
 interface Step {
   readonly text: string;
-  /** True if a `|` comes before the step, which ends the mapping over an array that a `#` has begun. */
+  /** True if the step follows a `|`. The pipe stops a preceding `#` from applying this step to each array element. */
   readonly isPiped: boolean;
   /** This is the member name without its escapes, or null if the step is anything other than a plain name. */
   readonly name: string | null;
-  /** A name of digits also selects an element of an array. */
+  /** The array index if `name` consists of digits, and otherwise null. */
   readonly index: number | null;
 }
 
@@ -186,7 +186,7 @@ function compares(value: Json, operator: string, operand: string): boolean {
   return operator === "!=" || operator[0] === (a < b ? "<" : ">");
 }
 
-/** Matches `*` and `?` by going back to the latest `*` only, so that no pattern takes exponential time. */
+/** Matches a pattern with `*` and `?`. It backtracks only to the last `*`, so it never takes exponential time. */
 function matches(text: string, pattern: string): boolean {
   const chars = Array.from(text);
   const tokens = pattern.match(/\\.|./gsu) ?? [];

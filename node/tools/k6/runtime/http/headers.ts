@@ -50,14 +50,14 @@ export function sendable(headers: readonly string[], onLeftOut: (name: string) =
     const name = headers[i]!;
     const value = headers[i + 1]!;
     if (name === "Transfer-Encoding") onLeftOut(name);
-    // As in k6, the length is always that of the body, and an empty user agent or host means the header is not set.
+    // As in k6, drop `Content-Length` (it is computed from the body) and an empty `User-Agent` or `Host`.
     else if (name !== "Content-Length" && (value !== "" || (name !== "User-Agent" && name !== "Host")))
       sent.push(name, NEEDS_CARE.test(value) ? bytesAsText(value.replace(/^[ \t]+|[ \t]+$/g, "")) : value);
   }
   return sent;
 }
 
-/** As in k6, such a request uses HTTP/1.1 even if the target offers HTTP/2. */
+/** Returns true for a WebSocket upgrade request, which k6 sends over HTTP/1.1 even if the target offers HTTP/2. */
 export function asksForWebSocket(headers: readonly string[]): boolean {
   const upgrade = headerOf(headers, "Upgrade");
   if (upgrade === undefined) return false;
@@ -66,7 +66,7 @@ export function asksForWebSocket(headers: readonly string[]): boolean {
   );
 }
 
-/** The clients give each byte of a header as one character, and k6 reads those bytes as UTF-8. */
+/** Decodes a header value as UTF-8, as k6 does. The HTTP clients deliver it as Latin-1. */
 export function receivedText(value: string): string {
   return NOT_ASCII.test(value) ? Buffer.from(value, "latin1").toString() : value;
 }
@@ -76,7 +76,7 @@ export function responseHeadersOf(received: readonly string[]): Record<string, s
   for (let i = 0; i < received.length; i += 2) {
     const name = canonicalName(received[i]!);
     const value = receivedText(received[i + 1]!);
-    // k6 has consumed this header by the time that a script sees the response.
+    // k6 does not show `Transfer-Encoding` to scripts.
     if (name !== "Transfer-Encoding")
       headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
   }

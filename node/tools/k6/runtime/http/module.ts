@@ -11,7 +11,7 @@ import { NamedUrl } from "./url.ts";
 
 export function httpModule(vu: Vu): object {
   const sender = new Sender(vu);
-  // The members are written out, because a literal gives the objects of all VUs one compact shape.
+  // Use one object literal, so that V8 gives the module objects of all VUs the same compact hidden class.
   return {
     get: (url: unknown, params?: unknown) => send(sender, "GET", url, null, params),
     head: (url: unknown, params?: unknown) => send(sender, "HEAD", url, null, params),
@@ -62,7 +62,7 @@ function file(data: unknown, filename?: unknown, contentType?: unknown): FileDat
   return new FileData(data, filename, contentType);
 }
 
-/** A tag for template literals. Its requests are counted under the literal with `${}` in place of each value. */
+/** Implements the template tag `http.url`. The `name` tag is the template with `${}` in place of each value. */
 function namedUrl(parts: readonly string[], ...values: unknown[]): NamedUrl {
   const url = parts.reduce((start, part, i) => start + String(values[i - 1]) + part);
   return new NamedUrl(url, parts.join("${}"));

@@ -11,7 +11,7 @@ const NEGOTIATE_BYTES = 32;
 const CHALLENGE_BYTES = 48;
 const AUTHENTICATE_BYTES = 64;
 const TIMESTAMP_ID = 7;
-/** Windows counts its time in steps of 100 ns from the year 1601, which began this long before 1970. */
+/** The time from 1601, where Windows timestamps (in units of 100 ns) begin, to the Unix epoch. */
 const WINDOWS_EPOCH_MS = 11_644_473_600_000n;
 
 function headerOf(type: number, sizeBytes: number): Buffer {

@@ -51,12 +51,12 @@ const GENERALIZED_TIME = 0x18;
 const SEQUENCE = 0x30;
 const EXPLICIT_0 = 0xa0;
 const STATUS_BY_TAG: Readonly<Record<number, string>> = { 0x80: "good", 0xa1: "revoked", 0x82: "unknown" };
-/** This is the identifier 1.3.6.1.5.5.7.48.1.1 of a basic response. */
+/** The DER encoding of OID 1.3.6.1.5.5.7.48.1.1, which marks a basic OCSP response. */
 const BASIC_RESPONSE = "2b0601050507300101";
 
 const known = new WeakMap<Buffer, Ocsp>();
 
-/** As in k6, a response that cannot be read counts as none, and nothing checks that the issuer has signed it. */
+/** Returns the peer's OCSP status. As in k6, an unparsable response counts as absent, and no signature is checked. */
 export function ocspOf(peer: Peer | null | undefined): Ocsp {
   if (!peer?.tlsVersion) return WITHOUT_TLS;
   if (peer.ocspResponse === undefined) return NOT_STAPLED;
@@ -78,7 +78,7 @@ function parse(bytes: Buffer): Ocsp {
     throw new RangeError();
   const [signed] = inside(only(valuesOf(contentOf(encoded, OCTET_STRING))), SEQUENCE);
   const data = inside(signed, SEQUENCE);
-  // The version is optional, and the responder's name follows it.
+  // Skip the optional version and the responder's name.
   const [producedAt, responses] = data.slice(data[0]?.tag === EXPLICIT_0 ? 2 : 1);
   const [, state, thisUpdate, next] = inside(only(inside(responses, SEQUENCE)), SEQUENCE);
   const status = STATUS_BY_TAG[state?.tag ?? 0];

@@ -1,4 +1,4 @@
-// Records the requests of a script that share their tags, with the meaning that k6 gives to its metrics.
+// Records k6's HTTP metrics for a script's requests. Requests with the same tags share one operation.
 
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../engine/base/driver.ts";
 import { decoded } from "../../../../engine/javascript/decoding.ts";
@@ -14,7 +14,7 @@ import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from ".
 import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";
 
-/** These tags of k6 multiply the series, so a request has them only if a threshold selects by them. */
+/** k6's tags for the outcome of a request. Each adds many series, so it is only recorded if a threshold uses it. */
 const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
   error: (_, failure) => failure?.message ?? "",
   error_code: (exchange, failure) => String(errorCodeOf(exchange?.status ?? 0, failure) || ""),
@@ -25,7 +25,7 @@ const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure:
 };
 const SYSTEM_TAGS = new Set(["method", "status", "expected_response", "url"]);
 const STANDARD_METHODS = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"]);
-/** k6 sends these again if the target closes an idle connection without reading them. */
+/** k6 retries requests with these methods if the target closed an idle connection without reading the request. */
 const RESENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
 
 export function protoOf(exchange: Exchange): string {
@@ -48,13 +48,13 @@ function blockedMsOf({ blockedMs, connectingMs, tlsMs }: Setup): number {
   return blockedMs + connectingMs + tlsMs;
 }
 
-/** Says which phases and which outcome tags the thresholds select. */
+/** The request phases (such as `connecting`) and the `OUTCOME_TAGS` that the script's thresholds refer to. */
 interface Selection {
   readonly phases: readonly { readonly phase: (typeof PHASES)[number]; readonly metric: string }[];
   readonly outcomeTags: readonly string[];
 }
 
-/** All operations of a scenario share this, because a script with an id in its URLs makes one for each request. */
+/** Caches the `Selection` per scenario, because a script with ids in its URLs creates an operation per request. */
 const selections = new WeakMap<TagTable, Selection>();
 
 function selectionOf(table: TagTable): Selection {
@@ -68,18 +68,18 @@ function selectionOf(table: TagTable): Selection {
 export class ScriptOperation extends Operation {
   override readonly ifUnread: "resend" | "fail";
   readonly method: string;
-  /** With null, no status is unexpected. */
+  /** The statuses that count as success. If null, no status counts as a failure. */
   readonly expected: ExpectedStatuses | null;
-  /** These two belong to the exchange that was recorded last, whose caller reads them straight afterwards. */
+  /** `record` sets `failure` and `decodedBody` for each exchange, and the caller reads them immediately afterwards. */
   failure: Failure | null = null;
   decodedBody: Buffer | null = null;
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
-  /** The arena keeps phases by scenario, so those that a threshold selects by tags are recorded with these tags too. */
+  /** The phases that a threshold filters by tag. They need extra series, as phases are normally kept per scenario. */
   readonly #selectedPhases: Selection["phases"];
-  /** These are pairs of a status and its slot. */
+  /** Caches the arena slot of each status, as a flat list: status, slot, status, slot and so on. */
   readonly #slots: number[] = [];
-  /** With outcome tags or selected phases, each status has a set of tags. */
+  /** Caches the tag set of each status. It is only used if there are `#outcomeTags` or `#selectedPhases`. */
   #sets: Map<number, TagSet> | null = null;
 
   constructor(scope: Scope, driver: Driver, set: TagSet, method: string, expected: ExpectedStatuses | null) {

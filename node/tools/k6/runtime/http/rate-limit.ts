@@ -1,5 +1,5 @@
-// Holds a script's HTTP requests to its option `rps`, which is a total for the swarm. A thread takes the part of it
-// that it has of the VUs, so the parts add up without any agent asking another.
+// Limits a script's HTTP requests to the option `rps`, which is a total for the whole swarm. Each thread's share of the
+// rate equals its share of the VUs, so the shares add up without coordination between agents.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
@@ -11,13 +11,13 @@ import { Delay } from "../vu/event-loop.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";
 
-/** A thread's part is computed again after this time. A shorter one follows ramps more closely, and costs more. */
+/** How often a thread's share of `rps` is recomputed. A shorter interval follows ramps better but costs more CPU. */
 const SHARE_REFRESH_MS = 100;
-/** Timers fire late, so requests may catch up by this much. More would allow larger bursts. */
+/** Requests may catch up by this much after a timer fires late. A higher value would allow larger bursts. */
 const MAX_CATCH_UP_MS = 50;
 
 export interface Waiter {
-  /** True if the request's iteration has ended, so that it needs no turn. */
+  /** True if the request's iteration has ended, in which case the request is dropped from the queue. */
   readonly isStale: boolean;
   start(): void;
 }
@@ -57,7 +57,7 @@ class RateLimit {
     this.#delay = null;
   };
 
-  /** A thread whose VUs only finish their iterations keeps the part that it had. */
+  /** Returns this thread's share of `rps`. If that drops to 0, the last share stays for iterations that still finish. */
   #shareAt(nowMs: number): number {
     const { plan, context, startAtMs } = this.#scope;
     const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
@@ -75,7 +75,7 @@ export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, 
     if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
-    // Arrivals are spread over all threads, however few VUs they need.
+    // An arrival-rate scenario is split by stripe width, because its iterations go to all threads even with few VUs.
     own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
   }
   return all === 0 ? 0 : own / all;
@@ -83,7 +83,7 @@ export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, 
 
 const limits = new WeakMap<Script, RateLimit>();
 
-/** Starts a request when its turn has come. The scenarios of one thread wait in one queue. */
+/** Queues a request until the `rps` limit lets it start. All scenarios of a thread share one queue. */
 export function startInTurn(waiter: Waiter, scope: Scope, perSecond: number): void {
   if (!limits.has(scope.script)) limits.set(scope.script, new RateLimit(perSecond, scope));
   limits.get(scope.script)!.add(waiter);

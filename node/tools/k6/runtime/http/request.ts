@@ -16,7 +16,7 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 
 export type ResponseType = "text" | "binary" | "none";
 
-/** What one VU's `k6/http` remembers. */
+/** The state of the `k6/http` module for one VU. */
 export class Sender {
   readonly vu: Vu;
   expected: ExpectedStatuses | null = DEFAULT_STATUSES;
@@ -28,7 +28,7 @@ export class Sender {
     this.vu = vu;
   }
 
-  /** The VU must have left the init context. Each of its scenarios has another client. */
+  /** The client of the VU's current scenario. It is not available in the init context. */
   get client(): HttpClient {
     const { scope } = this.vu;
     if (scope !== this.#scope) {
@@ -62,7 +62,7 @@ export class ScriptRequest implements Hop {
   expected: ExpectedStatuses | null;
   throws: boolean;
   auth = "";
-  /** Without a jar of its own, the request uses that of its VU. */
+  /** The jar from the request's params, or null to use the VU's jar. */
   jar: CookieJar | null = null;
   cookies: readonly RequestCookie[] | null = null;
 
@@ -85,7 +85,7 @@ export class ScriptRequest implements Hop {
     this.throws = options.throws;
   }
 
-  /** `mayChange` is true if the script goes on while the request is in flight. */
+  /** Encodes the body. `mayChange` is true for async requests, where the script could modify it before it is sent. */
   setBody(body: unknown, mayChange: boolean): void {
     if (typeof body === "string") return void (this.body = this.plainBody = body);
     const encoded = encodeBody(body, mayChange, (text) => this.sender.vu.script.logOnce("warn", text));
@@ -146,7 +146,7 @@ export class ScriptRequest implements Hop {
     }
   }
 
-  /** As in k6, a `Content-Encoding` that the script has set stays. */
+  /** Compresses the body. As in k6, a `Content-Encoding` header that the script has set is not overwritten. */
   #compress(codings: readonly string[]): void {
     if (this.body === null || codings.length === 0) return;
     this.body = compressed(this.body, codings);
@@ -180,7 +180,7 @@ function callbackOf(value: unknown): ExpectedStatuses | null {
   throw new InvalidRequest("unsupported responseCallback");
 }
 
-/** A script passes the same timeout again and again. */
+/** Caches the last parsed timeout, because scripts usually pass the same value with every request. */
 let latestTimeout = { written: null as unknown, ms: 0 };
 
 function timeoutOf(written: unknown): number {

@@ -22,7 +22,7 @@ export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
 
 const UNREAD = Symbol("unread");
 
-/** What a request was, as `response.request` shows it. */
+/** The object that a script sees as `response.request`. */
 class RequestView extends LazyFields {
   method: string;
   url: string;
@@ -65,8 +65,8 @@ class RequestView extends LazyFields {
 }
 
 /**
- * Gives the object the prototype's accessors and methods, bound, as enumerable properties of its own. It then loses that
- * prototype, because a copy that inherits from it would lack the private fields.
+ * Copies the named accessors and methods from `prototype` to `object` as bound, enumerable own properties. Then it
+ * resets the object's prototype, because a clone with that prototype would lack the private fields.
  */
 function makePlain(object: object, prototype: object, names: readonly string[]): void {
   for (const name of names.filter((each) => !Object.hasOwn(object, each))) {
@@ -82,7 +82,7 @@ function makePlain(object: object, prototype: object, names: readonly string[]):
 
 type Reader = (answer: Exchange | null, transfer: Transfer | null) => unknown;
 
-/** These fields are read seldom. `answer` is null unless a complete response arrived. */
+/** Computes the rarely used fields of a response. `answer` is null unless a complete response arrived. */
 const FIELDS: Readonly<Record<string, Reader>> = {
   remote_ip: (_, transfer) => transfer?.exchange?.peer?.address ?? "",
   remote_port: (_, transfer) => transfer?.exchange?.peer?.port ?? 0,
@@ -137,7 +137,7 @@ export class Response extends LazyFields {
       Object.defineProperty(this.prototype, name, { enumerable: true });
   }
 
-  /** If the checked value is a response, lists the check among the run's failures, unless its request is there already. */
+  /** Adds a failed check on a response to the run's failures, unless an error status already lists the request there. */
   static explainFailedCheck(response: unknown, name: string): void {
     if (typeof response !== "object" || response === null || !(#transfer in response)) return;
     const answer = response.#answer();
@@ -191,7 +191,7 @@ export class Response extends LazyFields {
       const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
       if (scanned !== UNREAD) return scanned;
       const text = this.#text("JSON");
-      // A failing target often sends a page, and the exception of `JSON.parse` costs half as much as a whole request.
+      // Skip parsing HTML error pages, because an exception from `JSON.parse` costs half as much as a whole request.
       let flaw = text[0] === "<" ? "Unexpected token '<'" : null;
       try {
         if (flaw === null) this.#json = JSON.parse(text);
@@ -237,7 +237,7 @@ export class Response extends LazyFields {
     return this.#transfer?.failure === null ? this.#transfer.exchange : null;
   }
 
-  /** Finds a value in the bytes of the body. Returns UNREAD if the body has to be parsed for that. */
+  /** Looks up a JSON selector by scanning the body's bytes. Returns UNREAD if the whole body must be parsed instead. */
   #scan(selector: string): unknown {
     const answer = this.#answer();
     if (answer === null || this.#transfer!.request.responseType !== "text" || this.#scans++ >= MAX_SCANS) return UNREAD;
@@ -261,7 +261,7 @@ export class Response extends LazyFields {
   }
 }
 
-// The accessor of LazyFields takes the place of these.
+// Delete `constructor` from these prototypes, so that reading it reaches the getter on `LazyFields.prototype`.
 for (const { prototype } of [Response, RequestView]) Reflect.deleteProperty(prototype, "constructor");
 
 function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: ScriptRequest): unknown {
@@ -296,7 +296,7 @@ function timingsOf(exchange: Exchange | null): object {
   };
 }
 
-/** V8 quotes the body in some messages. That part is left out, because exceptions are counted by their message. */
+/** Builds k6's JSON error. V8's quote from the body is removed, because exceptions are grouped by their message. */
 function jsonErrorOf(text: string, message: string): Error {
   const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
   const lines = text.slice(0, position + 1).split("\n");

@@ -1,4 +1,4 @@
-// Gives the samples of a script's request all of k6's tags. The results keep fewer, because each multiplies their series.
+// Emits a sample with all of k6's tags for each HTTP request. Aggregated results have fewer tags, to limit the series.
 
 import type { Exchange } from "../../../../engine/base/driver.ts";
 import type { Sampler, SeriesHandle } from "../../../../engine/recording/sampler.ts";
@@ -26,7 +26,7 @@ interface Outcome extends Readonly<Record<"proto" | "tls" | "ip" | "ocsp", strin
   readonly series: SeriesHandle;
 }
 
-/** An operation remembers the series of this many outcomes. They are searched in turn. */
+/** Limits the outcomes whose series are cached per operation, because the list is searched linearly. */
 const MAX_OUTCOMES = 32;
 const known = new WeakMap<ScriptOperation, Outcome[]>();
 
@@ -37,12 +37,12 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
   let series: SeriesHandle | undefined;
-  // Messages and overflowing names are unbounded, so their series are not remembered.
+  // Do not cache the series of failures or of names beyond the limit (`OTHER`), as their tag values are unbounded.
   if (failure !== null || operation.name === OTHER) series = seriesOf(sampler, ended, status, failed);
   else {
     const outcomes = known.get(operation) ?? known.getOrInsert(operation, []);
     const { peer } = exchange!;
-    // This is `protoOf` without its cost, and as good for telling responses apart.
+    // A cheaper form of `protoOf`, which is enough for a cache key.
     const proto = exchange!.statusLine?.().slice(0, "HTTP/1.1".length);
     const [tls, ip] = [peer?.tlsVersion, sampler.systemTags.has("ip") ? peer?.address : undefined];
     const ocsp = peer?.ocspResponse && ocspOf(peer).status;

@@ -30,9 +30,9 @@ export function sendAsync(sender: Sender, method: string, url: unknown, body: un
   }
 }
 
-/** The promise is rejected if the request fails and is to throw. It never settles if the iteration ends first. */
+/** Sends the request. A failure rejects if `throw` is set. The promise never settles if the iteration ends first. */
 export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response> {
-  // The error is made now, because only now does the stack show the script's line.
+  // Create the error before waiting, so that its stack trace includes the calling line of the script.
   const error = request.throws ? new Error() : null;
   return new Promise((resolve, reject) => {
     const whole = new Transfer(request, (transfer) => {
@@ -47,13 +47,13 @@ export function responseTo(request: ScriptRequest, isBlocking = false): Promise<
     });
     const { scope, script } = request.sender.vu;
     if (script.options.rps > 0 && scope !== null) startInTurn(whole, scope, script.options.rps);
-    // A script that goes on could change its cookies before a later start.
+    // Only a blocking request may be deferred. After an async one, the script could change its cookies meanwhile.
     else if (isBlocking) startInStage(whole);
     else whole.start();
   });
 }
 
-/** Rethrows what is not an InvalidRequest. As in k6, such a request is not counted, so it is always logged. */
+/** Turns an InvalidRequest into a response, and rethrows other errors. It logs, since k6 counts no such request. */
 export function invalidResponseOf({ vu }: Sender, error: unknown): Response {
   if (!(error instanceof InvalidRequest) || vu.script.options.throws) throw error;
   vu.log("warn", `Request failed: ${maskUrl(vu.script.describe(error))}`);

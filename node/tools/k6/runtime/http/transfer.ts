@@ -1,5 +1,5 @@
-// Carries one request of a script through its session, with cookies, redirects and authentication. As in k6, each
-// request on the wire is recorded on its own.
+// Sends one HTTP request of a script through the VU's session, and handles cookies, redirects and authentication. As in
+// k6, each redirect or authentication step is recorded as a separate request.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
@@ -22,7 +22,7 @@ const UNAUTHORIZED = 401;
 
 export class Transfer implements Caller, Staged {
   readonly request: ScriptRequest;
-  /** These fields describe the latest request on the wire. Its headers lack the cookies and the credentials. */
+  /** The next fields describe the most recently sent request. `headers` excludes cookies and credentials. */
   hop: Hop;
   headers: readonly string[];
   operation: ScriptOperation | null = null;
@@ -87,7 +87,7 @@ export class Transfer implements Caller, Staged {
     this.#end();
   }
 
-  /** Only a refusal cuts a script's iteration short. */
+  /** For scripts, the session only calls this when a request was refused, so `refusal` is always set. */
   onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     const { vu } = this.request.sender;
     vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(this.hop.target.url.origin, refusal!) });
@@ -96,7 +96,7 @@ export class Transfer implements Caller, Staged {
   #send(timeoutMs: number, nowMs: number): void {
     const { request, hop } = this;
     const { client, vu } = request.sender;
-    // A challenge is part of authenticating, so it is no failure. The answer to the final credentials may be one.
+    // A 401 is expected while authentication is in progress. It can only fail once the final credentials are sent.
     const isChallenged = request.expected !== null && this.#authenticator !== null && !isFinal(this.#authorization);
     const expected = isChallenged ? ExpectedStatuses.withChallenge(request.expected!) : request.expected;
     const operation = (this.operation = client.operationOf(hop, request.tags, expected));
@@ -156,7 +156,7 @@ export class Transfer implements Caller, Staged {
     try {
       const { origin } = this.hop.target.url;
       ({ hop: this.hop, headers: this.headers } = redirectOf(request, this, exchange.status, location));
-      // The credentials answer the challenges of their own origin only.
+      // Stop answering challenges once a redirect leaves the origin that the credentials are meant for.
       const stays = this.#authenticator !== null && this.hop.target.url.origin === origin;
       this.#authenticator = stays ? authenticatorOf(request.auth, request.target.url.credentials) : null;
       this.#authorization = null;
@@ -168,7 +168,7 @@ export class Transfer implements Caller, Staged {
     }
   }
 
-  /** A script that retries a request which fails at once would otherwise never let the thread do anything else. */
+  /** Resumes the script, but never from within `#send`, or a loop that retries instant failures would block the thread. */
   #end(): void {
     const { loop, scope } = this.request.sender.vu;
     const isAlone = !this.#isSending && scope?.context.protocols.counts.requests === 0;
@@ -182,7 +182,7 @@ const TOO_MANY_REDIRECTS =
   `Stopped after ${DEFAULT_REDIRECTS} redirects and returned the redirection. ` +
   "Pass { redirects: n } in the request's params or set the option maxRedirects to silence this.";
 
-/** The first message of NTLM, which is known by this start of its Base64, only asks for a challenge. */
+/** Returns true if the header carries credentials. NTLM's first message, with this Base64 prefix, carries none. */
 function isFinal(authorization: string | null): boolean {
   return authorization !== null && !authorization.includes(" TlRMTVNTUAAB");
 }

@@ -45,7 +45,7 @@ export class NamedUrl {
 }
 
 const origins = new Map<string, string>();
-/** Most URLs begin with the same scheme and host as the one before them. */
+/** Caches the last parsed origin, because most URLs have the same scheme and host as the previous URL. */
 let latest = { start: "", origin: "" };
 
 /** Throws an InvalidRequest if the text is not a URL. */
@@ -105,7 +105,7 @@ function escapedPath(path: string): string {
   return unescape(bytesAsText(path)).replace(/[^\w$&+,/:;=@.~-]/g, percentEncoded);
 }
 
-/** A space would end the request's target, so it is escaped. Other bytes are sent as they are. */
+/** Escapes only spaces, which would break the request line. All other bytes of the query are sent unchanged. */
 function sendableQuery(query: string): string {
   return bytesAsText(query).replaceAll(" ", "%20");
 }
@@ -116,7 +116,7 @@ function credentialsOf(userInfo: string): Credentials {
   return { user: decoded(user), password: decoded(password.join(":")) };
 }
 
-/** Returns a string with one character for each byte of the text's UTF-8, which is how the clients take bytes. */
+/** Encodes text as UTF-8 and returns the bytes as a Latin-1 string, which is the form that the HTTP clients expect. */
 export function bytesAsText(text: string): string {
   return Buffer.from(text).toString("latin1");
 }

@@ -1,5 +1,5 @@
-// The module `k6/data`. The function of a SharedArray runs where the script is published, and its rows are one of the
-// run's files. If a plan has no such file, each thread runs the function with the same random numbers.
+// The module `k6/data`. A SharedArray's function runs when the script is published, and its rows are sent to the agents
+// as a file. If the plan lacks that file, each thread runs the function with the same `Math.random` seed.
 
 import { createCipheriv, hash } from "node:crypto";
 import { andThen, isAsyncFunction } from "../contract.ts";
@@ -9,7 +9,7 @@ import { ROWS_KEY, readRows, writeRows } from "./data-rows.ts";
 
 export { deepFrozen } from "./data-rows.ts";
 
-/** Random bytes are made in blocks of this size, which has room for a whole number of draws. */
+/** Zeros that `withSeed` encrypts to get random bytes. The size is a multiple of the 6 bytes per random number. */
 const BLOCK = Buffer.alloc(6 * 1024);
 
 export function dataModule(vu: Vu): object {
@@ -22,7 +22,7 @@ export function dataModule(vu: Vu): object {
     if (typeof build !== "function")
       throw new Error("a function is expected as the second argument of SharedArray's constructor");
     return sharedArray(vu.script, key, () => {
-      // The publisher has warned of the arrays of VU 0.
+      // Skip the warning for VU 0, because the publisher has already warned about that VU's arrays.
       if (vu.id !== 0 && !vu.script.source.isInspected)
         vu.script.logOnce("warn", builtByThreadsText(key, "the publisher has not seen it"));
       return build();
@@ -38,7 +38,7 @@ export function builtByThreadsText(name: string, why: string): string {
   );
 }
 
-/** Returns the run's array of this name. It blocks if `build` does. */
+/** Returns the SharedArray with this name, building it if necessary. This call blocks if `build` blocks. */
 export function sharedArray(script: Script, name: string, build: () => unknown): unknown {
   const { sharedArrays, source } = script;
   const keep = (file: Uint8Array): unknown => sharedArrays.getOrInsertComputed(name, () => readRows(file));
@@ -53,7 +53,7 @@ export function sharedArray(script: Script, name: string, build: () => unknown):
   });
 }
 
-/** The seed includes the code, so that the public facts of a run do not give away the passwords that it makes up. */
+/** Runs `build` with a seeded `Math.random`. The seed includes the code so that generated passwords can't be guessed. */
 function withSeed({ source }: Script, name: string, build: () => unknown): unknown {
   const seed = hash("sha256", JSON.stringify([source.resources.publishedAtMs, name, source.bundle.code]), "buffer");
   const stream = createCipheriv("aes-256-ctr", seed, Buffer.alloc(16));

@@ -49,7 +49,7 @@ const iterationInTestOf = (vu: Vu): number => {
   return vu.iterationInTest;
 };
 
-/** The progress of a fixed number of iterations is estimated from the number of the current one. */
+/** Returns the scenario's progress. With a fixed iteration count, it is estimated from the current iteration number. */
 function progressOf(vu: Vu): number {
   const { executor } = scenarioOf(vu);
   if (executor.kind === "shared-iterations") return vu.iterationInTest / executor.iterations;
@@ -79,7 +79,7 @@ const instanceView = viewOf({
   iterationsCompleted: (vu) => countsOf(vu).iterationsCompleted,
   iterationsInterrupted: (vu) => countsOf(vu).iterationsInterrupted,
   vusActive: (vu) => countsOf(vu).vusActive,
-  // k6 initialises all planned VUs before setup, so scripts create or divide their data by this number.
+  // Count all planned VUs, as k6 initialises them before setup and scripts use this number to divide their data.
   vusInitialized: (vu) => Math.max(countsOf(vu).vusInitialized, vu.id, preparedVusOf(vu.scope!.plan)),
 });
 
@@ -120,7 +120,7 @@ function withMessage(text: string, message: unknown): string {
 
 const frozenOptions = new WeakMap<Script, object>();
 
-/** As in k6, the shortcuts for one scenario are left out, because `scenarios` has what they stand for. */
+/** Returns `exec.test.options`. As in k6, shortcuts such as `vus` are omitted because `scenarios` includes them. */
 function optionsOf(script: Script): object {
   if (!frozenOptions.has(script)) {
     const {
@@ -137,9 +137,9 @@ function optionsOf(script: Script): object {
 
 const metrics = new WeakMap<Vu, { readonly tags: object; readonly metadata: object }>();
 
-/** Only the outputs of single samples show metadata. */
+/** Returns `exec.vu.metrics`. Its metadata only appears in outputs that write individual samples. */
 function metricsOf(vu: Vu): { readonly tags: object; readonly metadata: object } {
-  // A VU loses its metadata and its tags when another scenario takes it.
+  // `METADATA` is cleared when another scenario takes the VU, so the tags and metadata are then created afresh.
   if (!METADATA.has(active(vu))) {
     const metadata = new Proxy<Record<string, string>>(
       {},
@@ -151,7 +151,7 @@ function metricsOf(vu: Vu): { readonly tags: object; readonly metadata: object }
   return metrics.get(vu)!;
 }
 
-/** The values are kept here as they were set, because a set of tags may have masked or folded them. */
+/** Builds `exec.vu.tags`. It keeps the original values, because a `TagSet` may mask or replace them. */
 function tagsOf(vu: Vu): object {
   const values: Record<string, string> = Object.fromEntries(
     vu.scope!.tags.tags.map(({ name, value }) => [name, value]),

@@ -1,7 +1,7 @@
-// Lists the functions of `k6/x/faker` that take no argument and give a text, by their category.
+// Lists the functions of `k6/x/faker` that take no argument and return a string, by category.
 //
-// An entry is `names: alternatives;`. In an alternative, `{group.method}` calls the library Faker, `{name}` another
-// function of the extension, and `#` is a digit. Where the library has no such data, a few words stand here.
+// An entry is `names: alternatives;`. In an alternative, `{group.method}` calls the Faker library, `{name}` calls
+// another function of the extension, and `#` is a digit. Where Faker has no suitable data, literal words are listed.
 
 export const TEXTS: Readonly<Record<string, string>> = {
   address: `city: {location.city}; country: {location.country}; countryAbbreviation: {location.countryCode};

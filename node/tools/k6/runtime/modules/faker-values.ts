@@ -9,10 +9,10 @@ type Fakes = Record<string, Fake>;
 /** Calls another function of the extension. */
 type Call = (name: string) => unknown;
 
-/** The extension's errors only have a text. */
+/** The names of the functions that return a fake error, which consists only of a message. */
 const ERRORS = `databaseError error errorObjectWord gRPCError httpClientError httpError httpServerError runtimeError
   validationError`.split(/\s+/);
-/** The fields of each record, and the functions that give them. k6 writes the names of Go's fields in this way. */
+/** The fields of each record, as `field:function` or just `field`. The names are k6's spelling of the Go fields. */
 const RECORDS: Readonly<Record<string, string>> = {
   "book.book": "title:bookTitle author:bookAuthor genre:bookGenre",
   "car.car": "type:carType fuel:carFuelType transmission:carTransmissionType brand:carMaker model:carModel year",
@@ -93,7 +93,7 @@ function money(faker: Faker, creditCard: Fake): Record<string, Fakes> {
   const card = (issuer: string): string => finance.creditCardNumber(issuer).replace(/\D/g, "");
   const grouped = (digits: string, gap: string): string => digits.replace(/\d{4}(?=\d)/g, `$&${gap}`);
   return {
-    // Both end in Luhn's check digit, for which the letters of an ISIN count as numbers.
+    // "L" is a Luhn check digit. It is computed over digits, so "US" is written as 3028 (U = 30, S = 28) at first.
     finance: { cusip: () => card("########L"), isin: () => card("3028#########L").replace("3028", "US") },
     payment: {
       creditCard,
@@ -173,7 +173,7 @@ function prose(call: Call): Record<string, Fakes> {
   };
 }
 
-/** Go's layouts, in the letters that `dateRange` takes. */
+/** Go's named time layouts, translated into the format that `dateRange` accepts. */
 const LAYOUTS: Readonly<Record<string, string>> = {
   ANSIC: "EEE MMM dd HH:mm:ss yyyy",
   UnixDate: "EEE MMM dd HH:mm:ss UTC yyyy",
@@ -188,7 +188,7 @@ const LAYOUTS: Readonly<Record<string, string>> = {
 
 function times(faker: Faker): Fakes {
   const between = (min: number, max: number) => () => faker.number.int({ min, max });
-  // A seed gives the same dates all year.
+  // Dates end at the start of the current year, so that a seed gives the same dates throughout the year.
   const year = new Date().getUTCFullYear();
   const dateRange: Fake = (from = "1970-01-01", to = `${year}-01-01`, format = "yyyy-MM-dd") => {
     const date = faker.date.between({ from, to });
@@ -215,7 +215,7 @@ function times(faker: Faker): Fakes {
   };
 }
 
-/** The arguments say which kinds of characters it has, and then its length. */
+/** Generates a password. `args` are five flags (lower, upper, digits, special, space) and then the length. */
 function password({ helpers, string }: Faker, args: unknown[]): string {
   const letters = "abcdefghijklmnopqrstuvwxyz";
   const all = [letters, letters.toUpperCase(), "0123456789", "!@#$%&*+-_=?", " "];

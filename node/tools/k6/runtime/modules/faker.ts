@@ -1,4 +1,4 @@
-// The extension `k6/x/faker`, made with the library Faker. A seed repeats its values, but they are not the extension's.
+// Implements `k6/x/faker` with the Faker library. Seeded values are repeatable, but differ from the real extension's.
 
 import { createRequire } from "node:module";
 import type { Faker } from "@faker-js/faker";
@@ -9,7 +9,7 @@ import { seededRandom } from "./seeded-random.ts";
 
 const { faker: english } = createRequire(import.meta.url)("@faker-js/faker/locale/en") as { faker: Faker };
 
-/** An instance of the library is large, so all fakers of a thread share one, and each call sets its source of chance. */
+/** A Faker instance is large, so a thread has only one. Each call first sets `random` to the caller's generator. */
 let random = Math.random;
 const library = new (english.constructor as typeof Faker)({
   locale: english.rawDefinitions,
@@ -36,7 +36,7 @@ function filled(alternatives: readonly string[]): string {
   });
 }
 
-/** With the seed 0, the values differ from run to run. */
+/** Creates a faker. If the seed is 0 or missing, its values differ from run to run. */
 function fakerOf(seed: unknown): object {
   const own = Math.trunc(Number(seed)) ? seededRandom(Number(seed)) : Math.random;
   const call = (name: unknown, ...args: unknown[]): unknown => {
@@ -46,7 +46,7 @@ function fakerOf(seed: unknown): object {
     random = own;
     return fake(...args);
   };
-  // Each VU has a faker, so its hundreds of functions are made only when they are read.
+  // Create the functions on access, because there are hundreds and every VU has its own faker.
   const categoryOf = (functions: object): object =>
     new Proxy({}, { get: (_, name) => (Object.hasOwn(functions, name) ? call.bind(null, name) : undefined) });
   const faker: Record<string, unknown> = { call };

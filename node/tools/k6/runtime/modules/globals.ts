@@ -12,7 +12,7 @@ const TIMERS = ["setTimeout", "setInterval", "clearTimeout", "clearInterval"];
 export function addGlobals(vu: Vu): void {
   const { globals, script } = vu;
   const { env, isInspected } = script.source;
-  // The publisher's own object notes which variables the init code reads, so it is not copied.
+  // Do not copy `env` during inspection, because it is then a proxy that records which variables are read.
   if (script.mayUse("__ENV")) globals.__ENV = isInspected ? env : watchUnset({ ...env }, script.noteUnset);
   if (script.options.freezesEnv) Object.freeze(globals.__ENV);
   if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
@@ -63,7 +63,7 @@ function textOf(value: unknown): string {
   }
 }
 
-/** As in k6, the JSON shows where an object has a function or refers to one that contains it. */
+/** Returns a JSON replacer that prints functions and circular references as placeholders, as k6 does. */
 function markingReplacer(): (this: unknown, key: string, value: unknown) => unknown {
   const outer: unknown[] = [];
   return function (_, value) {

@@ -58,7 +58,7 @@ function runChecks(value: unknown, checks: Checks, names: string[], from: number
   return ok;
 }
 
-/** This is apart from `runChecks`, whose variables would otherwise be allocated for the closures on every call. */
+/** Resumes after a check that blocked. Inside `runChecks`, these closures would cause an allocation on every call. */
 function continueChecks(suspended: unknown, slot: number, ...state: Parameters<typeof runChecks>): unknown {
   const [value, checks, names, at, tags, ok] = state;
   return andThen(
@@ -115,7 +115,7 @@ function group(vu: Vu, name: string, callback: unknown): unknown {
   return andThen(result, leave, rethrow);
 }
 
-/** The group lasts until the promise of its callback has settled. The caller restores the outer group. */
+/** Runs a group, timing it until the callback's promise settles. The caller must restore the outer group. */
 function asyncGroup(vu: Vu, name: string, callback: () => unknown): unknown {
   vu.enterGroup(`${vu.group}::${name}`);
   const [tags, epoch, startMs] = [vu.tags!, vu.loop.epoch, monotonicMs()];

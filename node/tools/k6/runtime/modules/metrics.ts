@@ -58,7 +58,7 @@ function add(vu: Vu, name: string, type: CustomMetricType, value: unknown, own: 
   return true;
 }
 
-/** As in k6, a value that is true but converts to 0, such as the string "0", counts as 1. */
+/** As in k6, a truthy value that converts to 0, such as the string "0", counts as 1. */
 function numberOf(value: unknown): number {
   if (value === null) return Number.NaN;
   const number = Number(value);

@@ -1,4 +1,4 @@
-// The module `k6/secrets`. Every source is the agent's `--secrets-dir`, where a file may belong to a named source.
+// The module `k6/secrets`. All sources read the agent's `--secrets-dir`; a file's name can tie it to one source.
 
 import type { Vu } from "../vu/vu.ts";
 import { fileNameOfSecret } from "./secret-names.ts";

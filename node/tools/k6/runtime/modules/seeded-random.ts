@@ -1,5 +1,5 @@
-// Gives `randomSeed` the numbers that it has in k6, which are those of Go's math/rand: an additive lagged Fibonacci
-// generator of 64-bit words, in which each word is the sum of those 607 and 273 before it.
+// Makes `randomSeed` produce the same numbers as in k6, which uses Go's math/rand. That is an additive lagged Fibonacci
+// generator: each 64-bit word is the sum of the words 607 and 273 positions earlier.
 
 const LENGTH = 607;
 const TAP = 273;
@@ -10,7 +10,7 @@ const WARM_UP_STEPS = 7_800_000_000_000n;
 
 let warmState: BigUint64Array | undefined;
 
-/** The first call takes a tenth of a second, so it should come before the load does. */
+/** Computes and caches the state after `WARM_UP_STEPS`. That takes about 100 ms, so call this before load starts. */
 export function warmUp(): BigUint64Array {
   return (warmState ??= warmedUp());
 }
@@ -30,12 +30,12 @@ export function seededRandom(seed: number): () => number {
   };
 }
 
-/** Makes each word of three numbers of the Lehmer generator MINSTD. */
+/** Returns the initial state for a seed. Each word combines three outputs of the Lehmer generator MINSTD. */
 function wordsOf(seed: number, factor: number): BigUint64Array {
   let x = ((Math.trunc(seed) % MODULUS) + MODULUS) % MODULUS || 89_482_311;
   const next = (): number => (x = (x * 48_271) % MODULUS);
   for (let i = 0; i < 20; i++) next();
-  // The halves of a word are computed apart, which is many times faster than BigInts are. The low one comes first.
+  // Compute each word as two 32-bit halves, low half first, which is many times faster than using BigInt.
   const halves = new Uint32Array(2 * LENGTH);
   for (let i = 0; i < halves.length; i += 2) {
     const [high, middle] = [next() * factor * factor, next() * factor];
@@ -45,7 +45,7 @@ function wordsOf(seed: number, factor: number): BigUint64Array {
   return new BigUint64Array(halves.buffer);
 }
 
-/** Skips the steps of the warm-up. The recurrence is linear, so a power of x modulo its polynomial stands for them. */
+/** Jumps ahead by `WARM_UP_STEPS`. The recurrence is linear, so n steps equal x^n modulo its polynomial. */
 function warmedUp(): BigUint64Array {
   // Step n, counted from 0, overwrites the word at this index.
   const indexOf = (step: number): number => (((LENGTH - TAP - 1 - step) % LENGTH) + LENGTH) % LENGTH;

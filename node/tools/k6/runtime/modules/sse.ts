@@ -18,17 +18,17 @@ import type { Vu } from "../vu/vu.ts";
 type Handler = (...args: unknown[]) => unknown;
 
 const METRIC = "sse_event";
-/** As Go's client does, it follows ten redirects. The agent's allow-list decides where they may lead. */
+/** Follow up to ten redirects, like Go's client. The agent's allow-list still restricts their destinations. */
 const REDIRECTS = { max: 10, origins: { has: (origin: string) => origin.startsWith("http") } };
 const FIELD = /^(id|event|data|retry|): ?(.*)$/s;
 const NO_EVENT = { id: "", comment: "", name: "", data: "" };
 
 interface StreamRequest extends PreparedRequest {
-  /** Is given the function that ends the request as if its response were complete. */
+  /** Called after sending. Calling `end` finishes the request as if its response were complete. */
   onSent(end: () => void): void;
 }
 
-/** The operations of each set of tags, by their method. */
+/** Caches the operations by tag set and HTTP method. */
 const operations = new WeakMap<TagSet, Map<string, ScriptOperation>>();
 
 export function sseModule(vu: Vu): object {
@@ -63,7 +63,7 @@ class EventStream implements Caller {
   readonly #epoch: number;
   readonly #handlers = new Map<string, Handler[]>();
   readonly #decoder = new TextDecoder();
-  /** The lines that the handlers have yet to get, in the pieces in which they came, and the start of the next line. */
+  /** `#pieces` holds chunks of complete lines that await the handlers. `#unfinished` is the incomplete last line. */
   readonly #pieces: string[] = [];
   #unfinished = "";
   #unreadChars = 0;
@@ -84,10 +84,10 @@ class EventStream implements Caller {
 
   *run(params: Record<string, unknown>, setUp: Handler): Steps {
     const { vu } = this.#sender;
-    // The error is made now, because only now does the stack show the script's line.
+    // Create the error before waiting, so that its stack trace includes the calling line of the script.
     const thrown = vu.script.options.throws ? new Error() : null;
     this.#send(params);
-    // A script that retries what fails at once would otherwise never let the thread do anything else.
+    // Yield even if the request failed at once, or a retry loop in the script would block the thread.
     yield this.#isDone ? suspend(vu.loop.sleep(0)) : this.#wait();
     if (this.#head === null) {
       if (thrown !== null) throw Object.assign(thrown, { message: this.#error });
@@ -118,14 +118,14 @@ class EventStream implements Caller {
     this.#isDone = true;
     if (exchange!.error !== null) this.#error ??= failureOf(exchange!).message;
     else if (this.#head === null) {
-      // The driver keeps the body of a response that is no success.
+      // For a status of 300 or more, the driver buffers the response instead of calling `onHead` and `onBody`.
       this.#onHead(exchange!);
       this.#take(exchange!.body);
     }
     this.#wake();
   }
 
-  /** Only a refusal by the allow-list cuts a script's iteration short. */
+  /** For scripts, the session only calls this when the allow-list refused the request, so `refusal` is always set. */
   onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     const { vu } = this.#sender;
     vu.halt({ kind: "refused", text: vu.scope!.recordRefusal(this.#sent!.request.target.url.origin, refusal!) });
@@ -179,13 +179,13 @@ class EventStream implements Caller {
     this.#unreadChars += text.length;
     if (this.#unreadChars + this.#event.data.length > MAX_EVENT_CHARS) {
       this.#error = `more than ${MAX_EVENT_CHARS / 2 ** 20} MiB of events are waiting for their handlers`;
-      // The HTTP client is still parsing.
+      // End the request in a microtask, because the HTTP client's parser is still on the stack.
       queueMicrotask(() => this.#end());
     }
     this.#wake();
   }
 
-  /** Unlike a browser, the extension passes on comments, and forgets the id after each event. */
+  /** Handles one line. Unlike a browser, k6's extension reports comments and resets the id after each event. */
   *#read(line: string): Steps<void> {
     this.#unreadChars -= line.length + 1;
     const [, field, value] = FIELD.exec(line.replace(/\r$/, "")) ?? [];
@@ -228,7 +228,7 @@ class EventStream implements Caller {
     this.#end();
   }
 
-  /** The session ends the request of an iteration that was interrupted. */
+  /** Ends the request, unless the iteration was interrupted, in which case the session ends it. */
   #end(): void {
     if (!this.#isDone && this.#epoch === this.#sender.vu.loop.epoch) this.#endRequest();
   }

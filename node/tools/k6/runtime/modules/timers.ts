@@ -22,7 +22,7 @@ export function timersModule(vu: Vu): Timers {
     (name: string, repeats: boolean): Start =>
     (callback, delay, ...args) => {
       if (typeof callback !== "function") throw new TypeError(`${name}'s callback isn't a callable function`);
-      // The timers of an iteration that threw or was interrupted have been cancelled.
+      // Forget the timers of earlier iterations. They were cancelled if their iteration threw or was interrupted.
       if (iteration !== vu.iteration) timers.clear();
       iteration = vu.iteration;
       const id = ++lastId;

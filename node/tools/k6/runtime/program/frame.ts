@@ -5,7 +5,7 @@ import { Box, claim, suspend, suspension, unbox } from "../contract.ts";
 import type { Turns } from "./turns.ts";
 
 export class Frame extends Box {
-  // The constructor sets these fields, because V8 runs initialisers of fields in a separate call.
+  // These fields are set in the constructor, because V8 would run field initialisers in an extra function call.
   declare protected readonly turns: Turns;
   /** The line at which the body last waited, or 0 if it has not. */
   declare protected line: number;
@@ -29,7 +29,7 @@ export class Frame extends Box {
     return unbox(result);
   }
 
-  /** Does the same for `super()`, whose caller has already taken the token as its `this`. */
+  /** Unboxes the result of a `super()` call that blocked. Halts the VU if it is not the object in use as `this`. */
   gotSuper(result: unknown, self: unknown): unknown {
     if (unbox(result) === self) return self;
     suspension.lostLine = this.line;
@@ -50,7 +50,7 @@ export class Frame extends Box {
     this.value = error;
   }
 
-  /** Gives the result of the outer function. Under `new`, `getSelf` returns the new object. */
+  /** Returns the body's result, or suspends if the body blocked. In a constructor, `getSelf` returns the new object. */
   end(body: Promise<unknown>, getSelf?: () => unknown): unknown {
     if (this.line !== 0) return getSelf === undefined ? suspend(body, this.line) : suspendNew(body, this.line, getSelf);
     if (this.hasFailed) throw this.value;
@@ -58,21 +58,21 @@ export class Frame extends Box {
   }
 }
 
-/** The new object is the token, since a subclass takes the result of the constructor as its `this`. */
+/** Suspends a constructor. The new object serves as the token, because a subclass uses the result as its `this`. */
 function suspendNew(body: Promise<unknown>, line: number, getSelf: () => unknown): unknown {
   let self: unknown;
   try {
     self = getSelf();
   } catch {
-    // The constructor of a subclass blocked before it called `super()`, so the promise stands in for its object.
+    // A subclass constructor blocked before calling `super()`. There is no `this` yet, so the promise is the token.
   }
   const result = body.then((box) => (Object(unbox(box)) === unbox(box) ? box : new Box(getSelf())));
   return suspend(result, line, self ?? result);
 }
 
 /**
- * The frame of a function that the user declared as async. As in k6, its caller is held up until the first `await` of
- * the user's own, and then gets the promise. Each later stretch between two awaits runs in a turn of its own.
+ * The frame of a function that the script declared async. As in k6, the caller waits until the function reaches its
+ * first `await`, and then gets the promise. The code after each `await` runs as a separate turn (see `Turns`).
  */
 export class AsyncFrame extends Frame {
   readonly #result = Promise.withResolvers<unknown>();
@@ -80,7 +80,7 @@ export class AsyncFrame extends Frame {
   #wakeCaller: ((result: Box) => void) | undefined;
   #isRejected = false;
 
-  /** The body awaits the result of this method in place of the user's operand. */
+  /** The compiler turns the script's `await x` into an await of `pause(x)`, which resumes in a new turn. */
   pause(operand: unknown): Promise<unknown> {
     const { turns } = this;
     const unawaited = turns.findUnawaited();
@@ -108,7 +108,7 @@ export class AsyncFrame extends Frame {
   done(): void {
     if (this.#isRejected) this.#result.reject(this.value);
     else this.#result.resolve(this.value);
-    // The code that halted the VU knows the error, so it must not count as an unhandled rejection as well.
+    // If the VU was halted, the error is already known, so do not also report it as an unhandled rejection.
     if (this.turns.halted !== undefined) this.#result.promise.catch(() => {});
     this.#endStretch();
   }

@@ -1,19 +1,19 @@
-// Provides `Function` and `eval` for code that a script makes from text. That code sees the global names of its VU. It
-// is not compiled, so it cannot wait for a blocking call.
+// Provides the script's `Function` and `eval`. Code that they create sees the VU's globals, but does not go through our
+// compiler, so it cannot make blocking calls.
 
 import { compileFunction } from "node:vm";
 import type { VuHost } from "../contract.ts";
 
 type Globals = Record<string, unknown>;
 
-/** A call is a direct `eval`, which sees the variables around it, only if the name leads to this function. */
+/** JavaScript only treats `eval(…)` as a direct eval, which sees local variables, if `eval` is this exact function. */
 // oxlint-disable-next-line no-eval
 const DIRECT_EVAL: unknown = eval;
 
 /** Libraries find the global object with `Function("return this")()`. */
 export const RETURNS_THIS = /^return this;?$/;
 
-/** Returns the object for a `with` statement that claims every name, so that no lookup goes on to Node's globals. */
+/** Returns a `with` scope that claims to have every name, so that no lookup falls through to Node's globals. */
 export function scopeOf(globals: Globals, fallback: Readonly<Globals> = {}): object {
   return new Proxy(Object.create(null) as object, {
     has: () => true,
@@ -33,7 +33,7 @@ export function codeMakersOf(hostOf: () => Pick<VuHost, "globals">, fallback?: G
   function makeFunction(...parts: unknown[]): unknown {
     const texts = parts.map(String);
     if (texts.length === 1 && RETURNS_THIS.test(texts[0]!)) return () => hostOf().globals;
-    // JavaScript's own constructor checks that the parameters and the body each parse on their own.
+    // Use the native constructor to build the source, as it checks that the parameters and the body parse separately.
     return inScope(String(new Function(...texts)));
   }
   return {

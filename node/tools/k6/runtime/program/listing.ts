@@ -1,4 +1,4 @@
-// Lets the functions that list the properties of an object find those that a response builds only when they are read.
+// Patches `Object.keys` and similar functions so that they also see the lazily computed fields of a response.
 
 import { LazyFields } from "../contract.ts";
 
@@ -10,8 +10,8 @@ function listed<T>(value: T): T {
 }
 
 /**
- * The compiler sees only some of their calls, and cannot always tell a response from another value. This changes the
- * thread for good, so it acts only in a sandbox process.
+ * Installs the patches, which cover the calls that the compiler cannot detect. They permanently change the thread's
+ * `Object`, so this does nothing outside a sandbox process.
  */
 export function listLazyFields(): void {
   if (isDone || process.permission === undefined) return;

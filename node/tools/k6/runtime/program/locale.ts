@@ -1,4 +1,4 @@
-// Gives the `toLocale…` methods the fixed formats that they have in k6, which knows no locales.
+// Makes the `toLocale…` methods use the same fixed formats as k6, which does not support locales.
 
 const pad = (value: number, width = 2): string => String(value).padStart(width, "0");
 const dayOf = (date: Date): string =>
@@ -13,7 +13,7 @@ const DATE_FORMATS: Readonly<Record<string, (date: Date) => string>> = {
 
 let areDropped = false;
 
-/** Changes this thread for good, so it acts only in a sandbox process. */
+/** This permanently patches the thread's prototypes, so it does nothing outside a sandbox process. */
 export function dropLocales(): void {
   if (areDropped || process.permission === undefined) return;
   areDropped = true;

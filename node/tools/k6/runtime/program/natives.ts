@@ -103,7 +103,7 @@ for (const { prototype } of [Map, Set]) {
   });
 }
 
-// These functions change nothing until the last callback has returned, so they can be run again from the start.
+// These functions have no side effects until their last callback returns, so `repeatable` can safely rerun them.
 for (const native of [
   Array.prototype.sort,
   Array.prototype.toSorted,
@@ -134,7 +134,7 @@ for (const groupBy of [Object.groupBy, Map.groupBy] as Callable[]) {
   versions.set(groupBy, (items, callback) => repeated([...(items as Iterable<unknown>)], callback));
 }
 
-/** Does what `new Promise(executor)` does. The executor runs at once, so its caller waits while it blocks. */
+/** Replaces `new Promise(executor)`. If the executor makes a blocking call, the caller is suspended too. */
 export function newPromise(executor: unknown): unknown {
   if (typeof executor !== "function") return new Promise(executor as never);
   const { promise, resolve, reject } = Promise.withResolvers();

@@ -48,12 +48,12 @@ export class Instance {
     return this.#turns.call(fn as (...args: unknown[]) => unknown, args);
   }
 
-  /** Waits for the continuations of settled promises. Returns undefined if there are none. */
+  /** Waits until all pending promise callbacks have run. Returns undefined if there are none. */
   idle(): Promise<void> | undefined {
     return this.#turns.idle();
   }
 
-  /** Returns the error for the caller to throw. The script cannot catch it, and none of its code runs until `reset`. */
+  /** Halts the VU until `reset`, and returns `error` for the caller to throw. The script cannot catch the error. */
   halt<E extends Error>(error: E): E {
     this.#turns.halted ??= error;
     return error;
@@ -76,7 +76,7 @@ export class Program {
     const evaluate = evaluator(bundle.code, FILENAME);
     const factory = evaluate();
     if (typeof factory !== "function") throw new TypeError("The bundle is not a compiled script.");
-    // The text of a direct `eval` finds global names in the scope around the bundle, so each VU needs its own.
+    // A direct `eval` looks up globals in the scope around the bundle, so evaluate the bundle separately for each VU.
     const hasEval = bundle.code.includes(DIRECT_EVAL_MARK);
     this.#factoryFor = (host) => (hasEval ? evaluate(host.globals) : factory) as Factory;
     suspension.hasAsyncFunctions ||= bundle.code.includes(ASYNC_MARK);
@@ -108,7 +108,7 @@ export class Program {
     return place === "" ? describeValue(value) : `${describeValue(value)}\n    at ${place}`;
   }
 
-  /** A function that may block shows twice in a stack: its body without a name, and then the function around that. */
+  /** Parses a stack trace. A compiled function that may block has two frames, body and wrapper, which are merged. */
   #callsIn(stack: string): Call[] {
     const lines = (this.#lines ??= this.#bundle.code.split("\n"));
     const calls: Call[] = [];

@@ -15,10 +15,10 @@ const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigU
 
 const STANDARD_OBJECTS = Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)]));
 
-/** The VU that began last. There is no other while the publisher runs the init code, or `handleSummary` runs. */
+/** The most recently started VU. During inspection and `handleSummary`, it is the only VU. */
 export const latest: { host: Pick<VuHost, "globals"> } = { host: { globals: {} } };
 
-/** A VU that may make code in an iteration has its own `Function` and `eval`. These serve all other uses. */
+/** The fallback `Function` and `eval`. A VU whose iterations may generate code gets its own pair instead. */
 const SHARED_MAKERS = codeMakersOf(() => latest.host, STANDARD_OBJECTS);
 
 /** The global names that JavaScript defines. All VUs of a thread share their values. */
@@ -28,10 +28,10 @@ export const STANDARD: Readonly<Record<string, unknown>> = Object.freeze({
   ...SHARED_MAKERS,
 });
 
-/** The compiler lets only its own libraries see the classes for URLs, since they are not global in k6. */
+/** k6 has no global `URL` or `URLSearchParams`, so the compiler exposes these two only to its own libraries. */
 const OUTERMOST_NAMES: Readonly<Record<string, unknown>> = { __proto__: null, ...STANDARD, URL, URLSearchParams };
 
-/** Claims every name, so that no lookup goes on to the real global object, whatever the bundle contains. */
+/** This scope claims to have every name, so that no lookup in a bundle can reach Node's real global object. */
 const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
   has: () => true,
   get: (_, name) => (typeof name === "string" ? OUTERMOST_NAMES[name] : undefined),
@@ -52,7 +52,7 @@ export function evaluator(code: string, filename: string): (globals?: Record<str
   dropLocales();
   listLazyFields();
   const body = `"use strict";\n${code}\n`;
-  // The body must parse on its own, or it could close the function around it and continue outside of the scope.
+  // Check that the code parses by itself. Otherwise a stray `}` could close the wrapper and escape the `with` scope.
   compileFunction(body, [], { filename, lineOffset: -1 });
   const enclosed = `with (scope) return function () {${body}};`;
   const enclose = compileFunction(enclosed, ["scope"], { filename, lineOffset: -1 });

@@ -1,4 +1,4 @@
-// Lets a script replace what JavaScript has built in, although all VUs of a thread share the standard objects.
+// Lets a script monkey-patch JavaScript's built-ins, although all VUs of a thread share the standard objects.
 
 /** The original of each method of a standard prototype that the script has replaced in this thread. */
 const originals = new Map<object, Map<string, PropertyDescriptor>>();
@@ -9,13 +9,13 @@ export function keepOriginal(prototype: object, name: string): void {
   if (!kept.has(name)) kept.set(name, Object.getOwnPropertyDescriptor(prototype, name)!);
 }
 
-/** The init code of each VU replaces the methods again, and must wrap the originals, not the previous VU's wrappers. */
+/** Undoes the patches before a VU's init code runs, so that it wraps the originals and not another VU's wrappers. */
 export function restoreOriginals(): void {
   for (const [prototype, kept] of originals)
     for (const [name, descriptor] of kept) Object.defineProperty(prototype, name, descriptor);
 }
 
-/** Returns a stand-in for a constructor such as `Date`, whose own properties one VU may replace. */
+/** Returns a proxy for a constructor such as `Date`, so that a VU can replace its static members for itself only. */
 export function withOwnProperties(original: object): object {
   const own = new Map<PropertyKey, unknown>();
   const standIn: object = new Proxy(original, {

@@ -1,5 +1,5 @@
-// Provides everything that the compiled code of one VU calls. A bundle may be hand-made, so nothing public here leads
-// to more than the script could reach anyway.
+// Provides the runtime helpers that one VU's compiled code calls. A bundle may not come from our compiler, so no public
+// member may expose more than a script can access anyway.
 
 import { posix } from "node:path";
 import { andThen, LazyFields, suspension, type VuHost } from "../contract.ts";
@@ -12,7 +12,7 @@ import type { Turns } from "./turns.ts";
 
 const { then, catch: otherwise, finally: lastly } = Promise.prototype;
 
-/** Only an Error has a stack, so the latest other value that was thrown is kept with its line of the compiled code. */
+/** The last thrown value that was not an Error, and its line in the compiled code, since such values have no stack. */
 export const lastThrown = { value: undefined as unknown, line: 0 };
 
 export class Support {
@@ -35,12 +35,12 @@ export class Support {
     return this.#host.require(specifier);
   }
 
-  /** Agents of release 0.4 lack this method, and still run a script whose scenarios do not use the extension. */
+  /** Imports a k6 extension. Release 0.4 lacks this method, but still runs scenarios that do not use the extension. */
   extension(specifier: string): Record<string, unknown> {
     return this.import(specifier);
   }
 
-  /** Returns the script's `require`. Files were bundled, so only the built-in modules are left for it. */
+  /** Returns the script's `require`. It only loads built-in modules, because the script's files are already bundled. */
   requireOf(modules: readonly string[]): (specifier: string) => unknown {
     return (specifier) => {
       if (modules.includes(specifier)) return this.#host.require(specifier);
@@ -51,7 +51,7 @@ export class Support {
     };
   }
 
-  /** Returns `require` for a file that computes names. The publisher bundles what its run of the init code missed. */
+  /** Returns `require` for a file with computed module names. Missing modules are noted for the publisher to bundle. */
   requireIn(folder: string, fallback: Callable): Callable {
     return (specifier) => {
       const text = String(specifier);
@@ -93,7 +93,7 @@ export class Support {
     Object.defineProperty(globals, name, { value: Object.create(original as object), writable: true });
   }
 
-  /** Gives the VU a constructor of its own, such as `Date`, whose functions it may replace. */
+  /** Gives the VU its own version of a constructor such as `Date`, so that it can replace the static methods. */
   own(name: string): unknown {
     const { globals } = this.#host;
     if ((globals[name] ?? STANDARD[name]) === STANDARD[name])
@@ -101,7 +101,7 @@ export class Support {
     return globals[name];
   }
 
-  /** Precedes the replacement of a method of a standard prototype. */
+  /** Called before the script replaces a method of a standard prototype, to save the original method. */
   replacing(type: string, name: string): void {
     keepOriginal((STANDARD[type] as Callable).prototype as object, name);
   }
@@ -113,7 +113,7 @@ export class Support {
     );
   }
 
-  /** Passes on a value whose properties the script copies or lists. The compiled code calls it without a receiver. */
+  /** Fills in a value's lazy fields before the script copies or enumerates it. This is called without `this`. */
   listed(value: unknown): unknown {
     if (value instanceof LazyFields) value.listFields();
     return value;
@@ -167,13 +167,13 @@ export class Support {
     return new AsyncFrame(this.turns);
   }
 
-  /** Passes on the result of a call in a place that cannot wait, and halts the VU if the call blocked. */
+  /** Returns the result of a call that was made where the code cannot wait. Halts the VU if the call blocked. */
   now(result: unknown): unknown {
     if (suspension.promise !== undefined) throw this.turns.findUnawaited();
     return result;
   }
 
-  /** Returns a function that does what `new` does with the script's `Promise`. */
+  /** Returns a function equivalent to `new type(executor)`. For the standard `Promise`, the executor may block. */
   creator(type: new (executor: unknown) => unknown): Callable {
     return (type as unknown) === Promise ? newPromise : (executor) => new type(executor);
   }
@@ -182,7 +182,7 @@ export class Support {
     return waitingVersionOf(fn);
   }
 
-  /** Returns the method bound to its receiver, in a version that waits for callbacks if it is a standard one. */
+  /** Returns a bound method. A standard method is replaced with a version whose callbacks may block. */
   method(receiver: unknown, name: PropertyKey): Callable {
     const fn = (receiver as Record<PropertyKey, unknown>)[name];
     if (typeof fn !== "function") throw new TypeError(`The property ${String(name)} is not a function`);
@@ -192,7 +192,7 @@ export class Support {
     return (...args) => Reflect.apply(waitingVersionOf(fn) as Callable, receiver, args);
   }
 
-  /** Does what `promise.then` does, but runs the handler in a turn of its own. */
+  /** Works like `promise.then`, but queues the handler in `Turns`, so that it cannot run during a blocking call. */
   #then(promise: unknown, onValue: unknown, onError: unknown): Promise<unknown> {
     const { turns } = this;
     const { promise: next, resolve, reject } = Promise.withResolvers();

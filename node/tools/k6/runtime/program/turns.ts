@@ -1,10 +1,10 @@
-// Lets one piece of a VU's code run at a time. In k6 a blocking call holds up the VU's event loop, so no timer and no
-// continuation of a promise may run until the code that made the call has returned.
+// Runs a VU's callbacks one at a time; each such run is a "turn". In k6 a blocking call stops the VU's event loop, so
+// no timer or promise callback may run until the code that made the call has returned.
 
 import { setImmediate } from "node:timers/promises";
 import { claim, isSuspended, suspension, unbox, type VuHost } from "../contract.ts";
 
-/** An error that knows its line of the compiled code, because its stack shows only where it was noticed. */
+/** Thrown when a blocking call was not waited for. `line` locates the call, since the stack only shows its detection. */
 export class UnawaitedCallError extends Error {
   readonly line: number;
 
@@ -17,19 +17,19 @@ export class UnawaitedCallError extends Error {
   }
 }
 
-/** This is a state of the VU that a continuation gets back. */
+/** A snapshot of a VU's group, tags and metadata, which is restored while a promise callback runs. */
 export interface Context {
   /** Returns the function that leaves the context again. */
   enter(): () => void;
 }
 
-/** A VU that wants its continuations to keep their context is entered here before its code is instantiated. */
+/** The function that captures a VU's `Context`, if it needs one. Set it before the VU's code is instantiated. */
 export const CAPTURES = new WeakMap<VuHost, () => Context | undefined>();
 
 export class Turns {
-  /** While this is set, the compiled code throws it again at the start of each `catch` and `finally`. */
+  /** The error that halted the VU. The compiled code rethrows it at the start of every `catch` and `finally`. */
   halted: Error | undefined;
-  /** The number of continuations whose promises have not settled. */
+  /** The number of `await`s and `then` callbacks whose promises have not settled. */
   outstanding = 0;
   readonly capture: (() => Context | undefined) | undefined;
   readonly #host: VuHost;
@@ -45,7 +45,7 @@ export class Turns {
     this.capture = CAPTURES.get(host);
   }
 
-  /** Calls `start` as soon as it is its turn. The turn lasts until `release`. */
+  /** Calls `start` once no other code of the VU is running. Other code then has to wait until `release` is called. */
   take(start: () => void, context?: Context): void {
     if (this.halted !== undefined) return;
     if (context !== undefined) {
@@ -138,10 +138,10 @@ export class Turns {
     return this.halted;
   }
 
-  /** Waits until nothing runs and no settled promise has a continuation left. Returns undefined if that is so now. */
+  /** Waits until no code is running and no promise callback is due. Returns undefined if that is already the case. */
   idle(): Promise<void> | undefined {
     if (this.halted !== undefined) return undefined;
-    // A continuation whose promise nothing settles stays outstanding, so one wait without any turn is enough.
+    // A promise may never settle, so the VU also counts as idle if no turn has started since the last `#drain`.
     const isQuiet = this.outstanding === 0 || this.#drainedCount === this.#takenCount;
     return isQuiet && !this.#isTaken ? undefined : this.#drain();
   }

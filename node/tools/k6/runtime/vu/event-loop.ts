@@ -1,5 +1,5 @@
-// Runs one function of a VU's script together with the timers and promises that it leaves behind, as k6's event loop
-// does. The compiled code keeps their order. This file knows when all of them have ended, and can cancel them.
+// Runs one function of a VU's script and the timers and promises that it starts, like k6's event loop. The compiled
+// code orders the callbacks. This file detects when all of them have finished, and can cancel them.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
@@ -10,11 +10,11 @@ import type { Instance } from "../program/program.ts";
 import { MAX_DELAY_MS } from "./limits.ts";
 
 export interface LoopOwner {
-  /** Nothing of the script is left to run. `result` is what its function returned, or what its promise resolved to. */
+  /** Called when the function and all its callbacks have finished. `result` is the function's awaited return value. */
   onDrained(result: unknown): void;
-  /** The script threw and nothing caught it. Everything else that it had started has been cancelled. */
+  /** Called on an uncaught exception, after the script's pending timers and operations have been cancelled. */
   onThrown(error: unknown): void;
-  /** A promise was rejected without a handler, and the loop that made it is not known or has ended. */
+  /** Called on an unhandled rejection that cannot be attributed to the function that is currently running. */
   onStrayRejection(error: unknown): void;
 }
 
@@ -47,13 +47,13 @@ export class Delay implements Sleeper {
   }
 }
 
-/** The loop whose script ran last. Node does not say whose promise was left rejected, but reports it straight away. */
+/** The loop that ran most recently. An unhandled rejection is attributed to it, as Node reports those immediately. */
 let latest: EventLoop | null = null;
 
 export class EventLoop {
   readonly #instance: Instance;
   readonly #owner: LoopOwner;
-  /** This changes when a run ends, so that what is left of that run finds out that it is stale. */
+  /** Incremented whenever a `run` or `runInit` ends, so that leftover callbacks can detect that they are stale. */
   #epoch = 0;
   #isRunning = false;
   /** This counts the calls into the script, the timers and the asynchronous operations that have not ended. */
@@ -76,12 +76,12 @@ export class EventLoop {
     return this.#epoch;
   }
 
-  /** True if this run has made promises of its own, whose rejection could be traced to it only while it runs alone. */
+  /** True if the script has used promises in this `run`. It must then resume alone, so rejections can be attributed. */
   get hasPromises(): boolean {
     return this.#hasPromises;
   }
 
-  /** Calls a function of the script. The owner hears of the end, possibly before this method returns. */
+  /** Calls a function of the script. The owner is notified when it ends, possibly before this method returns. */
   run(fn: (argument: unknown) => unknown, argument: unknown): void {
     this.#begin();
     this.call(() => andThen(fn(argument), this.#onReturned));
@@ -94,12 +94,12 @@ export class EventLoop {
     this.#enter(() => this.#instance.init());
   }
 
-  /** Calls into the script as soon as no blocking call holds it up. */
+  /** Runs script code as soon as the VU is not inside a blocking call. */
   call(task: () => unknown): void {
     this.#enter(() => this.#instance.call(task));
   }
 
-  /** Calls into the script for a library of Node, and resolves to the result. Nothing is called between runs. */
+  /** Runs a script callback on behalf of a Node library and resolves to its result. Does nothing if the loop is idle. */
   callBack(task: () => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (!this.#isRunning) return;
@@ -130,7 +130,7 @@ export class EventLoop {
     noteWork(monotonicMs());
   }
 
-  /** Keeps the run open until `release`, for an operation that settles a promise of the script. */
+  /** Keeps the loop running until `release`. Use this for an operation that will settle a promise of the script. */
   hold(): void {
     this.#holds++;
     this.#hasPromises = true;
@@ -143,7 +143,7 @@ export class EventLoop {
     else this.#endIfIdle();
   }
 
-  /** Keeps the run open until the promise has settled. The returned promise never settles if the run ends first. */
+  /** Keeps the loop running until the promise settles. The returned promise never settles if the loop stops first. */
   track<T>(promise: Promise<T>): Promise<T> {
     const epoch = this.#epoch;
     this.hold();
@@ -157,7 +157,7 @@ export class EventLoop {
     });
   }
 
-  /** Calls back after the thread has looked at its sockets and timers, unless the run ends first. */
+  /** Calls `callback` after the thread has processed pending I/O, unless the loop stops first. */
   later(callback: () => void): void {
     const epoch = this.#epoch;
     setImmediate(() => {
@@ -165,7 +165,7 @@ export class EventLoop {
     });
   }
 
-  /** Resolves after the delay, unless the run ends first. A VU sleeps only once at a time, because that blocks it. */
+  /** Resolves after the delay, unless the loop stops first. Sleeping blocks the VU, so only one sleep can be pending. */
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
@@ -178,7 +178,7 @@ export class EventLoop {
     });
   }
 
-  /** Calls into the script after a delay, and keeps the run open until then. */
+  /** Runs script code after a delay, and keeps the loop running until then. */
   schedule(delayMs: number, task: () => unknown): Delay {
     const delay = new Delay(delayMs, () => {
       const epoch = this.#epoch;
@@ -230,7 +230,7 @@ export class EventLoop {
     } else if (epoch === this.#epoch) this.release();
   }
 
-  /** As in k6, the run does not wait for the promise of an async function once nothing is left that could settle it. */
+  /** Keeps the function's result. As in k6, a returned promise does not by itself keep the loop running. */
   readonly #onReturned = (result: unknown): void => {
     if (!(result instanceof Promise)) return void (this.#result = result);
     const epoch = this.#epoch;
@@ -241,7 +241,7 @@ export class EventLoop {
     );
   };
 
-  /** Calls back into `release` if continuations of promises are still due. */
+  /** Stops the loop if nothing is pending. If promise callbacks are still due, it checks again after they have run. */
   #endIfIdle(): void {
     if (this.#holds > 0) return;
     const busy = this.#instance.idle();

@@ -3,21 +3,21 @@
 import { blocksOf, type IdBlock, overlap, plannedVus, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
 
-/** In the scenario with this index, a VU has this number. */
+/** Identifies a VU by the index of its scenario and its number within that scenario. */
 export interface Use {
   readonly scenario: number;
   readonly vu: number;
 }
 
-/** The VUs of a scenario from `firstVu` on have the ids first < id <= end. */
+/** Maps a scenario's VUs, starting at number `firstVu`, to the consecutive ids with first < id <= end. */
 interface Piece extends IdBlock {
   readonly firstVu: number;
 }
 
 /**
- * k6 has only as many VUs as its scenarios need at one time, and scripts index their data by `__VU`. A block of
- * consecutive ids can reach beyond that number, so its upper part takes the lower ids that are unused at the time. No
- * other id changes, and so none collides with those of an agent of the previous release, which knows only the blocks.
+ * k6 only creates as many VUs as its scenarios need at once, and scripts index their data by `__VU`. If a scenario's
+ * block of ids exceeds that number, the excess VUs get lower ids that are unused at the time. All other ids stay the
+ * same, so they cannot collide with those of agents of the previous release, which use only the blocks.
  */
 export class VuIds {
   readonly #scenarios: readonly Scenario[];
@@ -50,7 +50,7 @@ export class VuIds {
     return piece === undefined ? this.#unplanned[scenario]!(vu) : 1 + piece.first + vu - piece.firstVu;
   }
 
-  /** Returns how the scenarios that have ended by the start of this one used the same id, beginning with the earliest. */
+  /** Returns the uses of the same VU id by scenarios that ended before this one starts, earliest first. */
   usesBefore(use: Use): Use[] {
     const id = this.idOf(use);
     const { startTimeMs } = this.#scenarios[use.scenario]!;

@@ -1,9 +1,9 @@
 // Implements the option `tlsAIAFetch`: fetches the intermediate certificates that a server omits, from the URL in the
 // extension Authority Information Access (RFC 5280, 4.2.2.1).
 //
-// Node cannot pause a handshake, so an extra connection reads the server's chain first and sends nothing. OpenSSL verifies
-// all other connections as usual. It accepts only a chain that ends in a self-signed certificate of the context, and
-// no such certificate is added here.
+// Node cannot pause a handshake, so an extra connection, which sends no request, reads the server's chain first.
+// OpenSSL verifies all other connections as usual. It only accepts a chain that ends in a trusted self-signed
+// certificate, and this module never adds a self-signed one.
 
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -19,11 +19,11 @@ import {
   openSocket,
 } from "../../../../engine/base/socket.ts";
 
-/** These are k6's limits: of the requests for one chain, and of the time and the size of each. */
+/** k6's limits: the number of requests per certificate chain, and the duration and size of each request. */
 const MAX_REQUESTS = 5;
 const TIMEOUT_MS = 10_000;
 const MAX_BYTES = 64 * 1024;
-/** A chain that still fails is read again after this time. With less, failing requests would load the authority. */
+/** A chain that still fails is fetched again after this time. A shorter time would put load on the CA's server. */
 const RETRY_AFTER_MS = 10_000;
 const NO_ISSUER = /^UNABLE_TO_(VERIFY_LEAF_SIGNATURE|GET_ISSUER_CERT)/;
 
@@ -35,7 +35,7 @@ interface Attempt {
 
 interface Cache {
   readonly byServer: Map<string, Attempt>;
-  /** A URL gives a certificate, or the URL to which it redirects. */
+  /** The result of fetching each URL: a certificate, or the URL of a redirect. */
   readonly byUrl: Map<string, Promise<X509Certificate | string>>;
 }
 
@@ -44,7 +44,7 @@ const cacheOf = ({ context }: Endpoint): Cache =>
   caches.getOrInsertComputed(context!, () => ({ byServer: new Map(), byUrl: new Map() }));
 const serverOf = ({ serverName, target }: Endpoint): string => `${serverName} ${target.host} ${target.port}`;
 
-/** The network gets a context and connections of its own, so that no other run sees the fetched certificates. */
+/** Enables fetching for a network. It gets its own TLS context and pools, so other runs never see the certificates. */
 export function withFetchedIssuers(network: CompletingNetwork, warn: (text: string) => void): CompletingNetwork {
   const context = network.context ?? defaultContext(network);
   const chains = { delay, onError: (endpoint: Endpoint, error: Error) => onError(endpoint, error, warn) };
@@ -68,7 +68,7 @@ function delay(endpoint: Endpoint): { host?: string; lookup?: LookupFunction } {
       if (family === 0) addresses.lookup(host, options, callback);
       else callback(null, options.all ? [{ address: host, family }] : host, family);
     });
-  // Only a name makes Node call the lookup. The endpoint has already checked an address.
+  // Node skips `lookup` for an IP address, so pass a dummy name. The endpoint has already checked the address.
   return { host: family === 0 ? host : "delayed.invalid", lookup };
 }
 
@@ -84,7 +84,7 @@ function onError(endpoint: Endpoint, error: Error & { code?: string }, warn: (te
 async function complete(endpoint: Endpoint): Promise<void> {
   const { byServer, byUrl } = cacheOf(endpoint);
   let url = await missingUrlOf(endpoint).catch((error: Error) => {
-    // The server may be down, and its chain must be read when it is back.
+    // Forget the attempt, so that the chain is read again if the server was only down temporarily.
     byServer.delete(serverOf(endpoint));
     throw error;
   });
@@ -105,7 +105,7 @@ function issuerUrlOf({ infoAccess }: PeerCertificate): string | undefined {
   return infoAccess?.["CA Issuers - URI"]?.find((url) => url.startsWith("http:"));
 }
 
-/** Returns where the first missing certificate is, or undefined if none is missing. */
+/** Returns the URL of the first certificate that the server's chain lacks, or undefined if the chain is complete. */
 async function missingUrlOf(endpoint: Endpoint): Promise<string | undefined> {
   const network = { ...endpoint.network!, isInsecure: true, chains: undefined };
   return withSocket({ ...endpoint, network }, (socket) => {
@@ -119,7 +119,7 @@ async function missingUrlOf(endpoint: Endpoint): Promise<string | undefined> {
   });
 }
 
-/** Adds the certificate to the server's context, unless it could serve as a root. */
+/** Fetches a certificate or a redirect. Only an intermediate CA is added to the TLS context, never a root. */
 async function fetchIssuer(url: URL, { guard, network, context }: Endpoint): Promise<X509Certificate | string> {
   if (url.protocol !== "http:") throw new Error("only http: is fetched");
   const endpoint = endpointOf(url, guard, () => [], { network });
@@ -143,12 +143,12 @@ async function fetchIssuer(url: URL, { guard, network, context }: Endpoint): Pro
   if (typeof body === "string") return body;
   let issuer: X509Certificate;
   try {
-    // The raw form lacks the trust settings that a PEM file may carry.
+    // Parse the raw DER bytes again, to drop any trust settings that a PEM file may carry.
     issuer = new X509Certificate(new X509Certificate(body).raw);
   } catch {
     throw new Error("the response is no certificate in DER or PEM");
   }
-  // OpenSSL compares names more loosely than their texts do, as `checkIssued` does.
+  // Also use `checkIssued` to detect a self-signed certificate, as OpenSSL matches names more loosely than `!==`.
   if (issuer.ca && issuer.subject !== issuer.issuer && !issuer.checkIssued(issuer))
     context!.context.addCACert(issuer.toString());
   return issuer;

@@ -4,8 +4,8 @@
 export const MAX_CUSTOM_METRICS = 1000;
 
 /**
- * A scenario remembers this many sets of tags in each thread, at about a kilobyte each. Further values of a tag become
- * `__other__`. It exceeds MAX_SERIES, because a set whose tags are added one by one also needs the sets in between.
+ * A scenario caches this many tag sets per thread, at about 1 kB each. After that, new tag values become `__other__`.
+ * The limit exceeds MAX_SERIES, because adding tags one at a time also creates the intermediate sets.
  */
 export const MAX_TAG_SETS = 20_000;
 
@@ -15,7 +15,7 @@ export const MAX_CACHED_URLS = 4096;
 /** A thread remembers the original positions of this many exceptions, because a source map is slow to search. */
 export const MAX_CACHED_ERRORS = 256;
 
-/** A VU yields to the event loop at every such `sleep(0)`, so that a loop around it can be interrupted. */
+/** A VU yields to the event loop once per this many `sleep(0)` calls, so that a busy loop can be interrupted. */
 export const ZERO_SLEEPS_PER_YIELD = 256;
 
 /** Node cannot time a longer delay, which is almost 25 days. */

@@ -1,4 +1,4 @@
-// Holds k6's metadata of a VU, which samples carry beside their tags.
+// Holds a VU's k6 metadata, which is attached to samples in addition to their tags.
 
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
 import { pairsOf } from "../../../../metrics/samples/sample.ts";
@@ -10,7 +10,7 @@ interface Source {
   readonly tags: { readonly table: { readonly recorder: { mask(text: string): string } } } | null;
 }
 
-/** This is `exec.vu.metrics.metadata` of the VUs that have used it. */
+/** Maps a VU to its `exec.vu.metrics.metadata`. A VU only has an entry once its script has accessed that object. */
 export const METADATA = new WeakMap<object, Record<string, string>>();
 
 /** Returns the metadata as JSON, or an empty text if there is none. As in k6, the system tags `vu` and `iter` are part of it. */

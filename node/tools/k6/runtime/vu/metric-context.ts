@@ -1,5 +1,5 @@
-// k6's feature `async-metric-context`: a callback runs with the group, the tags and the metadata that the VU had when
-// the callback was registered, and what it changes in them ends with it.
+// Implements k6's feature `async-metric-context`: a callback runs with the group, tags and metadata that the VU had
+// when the callback was registered. Changes that the callback makes to them are undone when it ends.
 
 import { andThen } from "../contract.ts";
 import type { Context } from "../program/turns.ts";
@@ -8,7 +8,7 @@ import type { Vu } from "./vu.ts";
 
 type Values = Record<string, string>;
 
-/** This is what `exec.vu.metrics.tags` shows to the VUs that have used it. */
+/** Maps a VU to the values of its `exec.vu.metrics.tags`, once its script has accessed that object. */
 export const TAG_VALUES = new WeakMap<Vu, Values>();
 
 /** Returns undefined if the feature is off, and in the init context. */
@@ -45,7 +45,7 @@ export function inContext<A extends unknown[]>(vu: Vu, fn: (...args: A) => unkno
   };
 }
 
-/** Returns the function that puts the present state back. */
+/** Saves the VU's group, tags and metadata, and returns a function that restores them. */
 function snapshotOf(vu: Vu): () => void {
   const { scope, tags, group } = vu;
   const metadata = { ...METADATA.get(vu) };
@@ -61,7 +61,7 @@ function snapshotOf(vu: Vu): () => void {
   };
 }
 
-/** A property with a getter, as the tag `group` is, stays. */
+/** Replaces all properties of `target` with `values`, but keeps getters such as the `group` tag. */
 function replace(target: Values | undefined, values: Values): void {
   if (target === undefined) return;
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(target))) if (!get) delete target[name];

@@ -1,11 +1,11 @@
-// Gives the connections of a script the settings of its plan.
+// Builds the network settings (such as TLS and proxies) for a script's connections from the plan.
 
 import { type Network, networkOf } from "../../../../engine/base/network.ts";
 import type { Plan } from "../../../../plan/types.ts";
 import { withFetchedIssuers } from "./issuers.ts";
 import type { Scope } from "./scope.ts";
 
-/** k6 keeps no TLS sessions, so the target makes a full handshake for each connection. */
+/** TLS session resumption is disabled, because k6 performs a full handshake for every connection. */
 export function networkOfScript({ plan, script }: Scope, own: Pick<Plan, "tls" | "proxies"> = {}): Network {
   const { resources, options } = script.source;
   const network = networkOf({ ...plan, ...own, tls: { ...plan.tls, ...own.tls, resume: false } }, resources)!;

@@ -7,7 +7,7 @@ export interface VuOptions {
   readonly batchPerHost: number;
   readonly discardResponseBodies: boolean;
   readonly freezesEnv: boolean;
-  /** It is `full` for bodies too, any other text for heads alone, and empty for no log. */
+  /** "" turns logging off, "full" logs headers and bodies, and any other value logs only headers. */
   readonly httpDebug: string;
   readonly redactsHttpDebug: boolean;
   readonly keepsMetricContext: boolean;

@@ -1,4 +1,4 @@
-// Holds what the VUs of one scenario or phase share within a thread: where they send and record, and their first tags.
+// Holds what the VUs of one scenario or phase share within a thread, such as the session context and initial tags.
 
 import type { Exchange } from "../../../../engine/base/driver.ts";
 import { describeRefusal } from "../../../../engine/base/guard.ts";
@@ -22,11 +22,11 @@ export class Scope {
   readonly tags: TagSet;
   /** The run started at this swarm time. */
   readonly startAtMs: number;
-  /** These are the failures of the exported function itself. */
+  /** Records the failures of the script's function itself, such as exceptions, as opposed to those of its requests. */
   readonly failures: StepFailures;
   /** If true, each iteration is also recorded with the tags that its VU has at its end. */
   readonly tagsIterations: boolean;
-  /** If true, `sleep` takes no time. An observer still hears how long it would have taken. */
+  /** If true, `sleep` returns at once. An observer is still told the requested duration. */
   skipsThinking = false;
   readonly #untagged: TagSet;
 
@@ -57,7 +57,7 @@ export class Scope {
   /** Counts and logs an exception, by its message and the innermost place in the user's files. */
   recordException(description: string): void {
     const [message, place] = description.split("\n    at ", 2);
-    // A long message is cut, so that it does not push the place out of the reason.
+    // Truncate the message, so that the location still fits within the length limit of a failure's reason.
     const reason =
       place === undefined ? message! : `${this.context.arena.series.mask(message!).slice(0, 150)} at ${place}`;
     this.failures.unsent("exception", reason, description);

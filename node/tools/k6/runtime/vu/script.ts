@@ -29,7 +29,7 @@ export interface DeclaredMetric {
   readonly isTime: boolean;
 }
 
-/** `k6/execution` shows these counts of one thread as those of its instance. */
+/** The counters behind `exec.instance`. An "instance" is one load thread here. */
 export class InstanceCounts {
   iterationsCompleted = 0;
   iterationsInterrupted = 0;
@@ -47,7 +47,7 @@ export class Script {
   readonly counts = new InstanceCounts();
   /** True once the init code has run in this thread. */
   isPrepared = false;
-  /** True once the script has asked the publisher for a value that only the agents have. */
+  /** True once the script has read a value that only agents have, such as a secret, while it was being inspected. */
   hasReadAgentValue = false;
   #namedVariables: ReadonlySet<string> | undefined;
   #setupJson: string | null = null;
@@ -63,8 +63,8 @@ export class Script {
   }
 
   /**
-   * Returns false if the script cannot reach a global by this name, so that no VU needs to hold one. The compiled code
-   * calls `globals(true)` if the script can see the global object, and with it every name.
+   * Returns false if the script cannot access this global, so VUs need not create it. A script that can see the global
+   * object may access any name, and its compiled code then contains `globals(true)`.
    */
   mayUse(name: string): boolean {
     return this.mentions(name) || this.mentions("globals(true)");
@@ -76,7 +76,7 @@ export class Script {
     return isMentioned;
   }
 
-  /** A variable that the script names has been sent if the user's shell has it, so only the others are recorded. */
+  /** Records a read of an unset variable. Literal `__ENV.NAME` reads are skipped, as those are sent if the user set them. */
   readonly noteUnset = (name: string): void => {
     this.#namedVariables ??= new Set(Array.from(this.source.bundle.code.matchAll(/__ENV\.(\w+)/g), ([, one]) => one!));
     if (!this.#namedVariables.has(name)) this.unsetVariables.note(name);
@@ -109,7 +109,7 @@ export class Script {
     return text;
   }
 
-  /** Logs a line about the script's use of an API, which would be the same in every iteration, only once. */
+  /** Logs a message only once. Use this for warnings about API usage, which would repeat in every iteration. */
   logOnce(level: LogLine["level"], text: string): void {
     if (this.#warnings.has(text)) return;
     if (this.#warnings.size < MAX_CACHED_ERRORS) this.#warnings.add(text);

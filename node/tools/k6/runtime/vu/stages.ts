@@ -1,10 +1,10 @@
-// Runs the work of many VUs in stages: the thread reads all responses that have arrived, then continues all their
-// scripts, and then writes all their next requests. Doing the three in turn for each VU keeps none of the code in the
-// processor's caches. A request is still timed from its own write to its own read.
+// Batches the work of many VUs in stages: the thread reads all responses that have arrived, then resumes all scripts,
+// then writes all their next requests. This uses the CPU's caches better than handling one VU at a time. Each request
+// is still timed from its own write to its own read.
 
 import { pulse } from "../../../../engine/base/pulse.ts";
 
-/** A piece of work of a VU. It is dropped if the VU's run has ended before its turn. */
+/** A VU's work item for a stage. It is skipped if it is stale, which means that its iteration has ended. */
 export interface Staged {
   readonly isStale: boolean;
   resume(): void;
@@ -12,14 +12,14 @@ export interface Staged {
 }
 
 let resuming: Staged[] = [];
-/** This is null except while the scripts of a stage run. */
+/** The requests to start after all scripts of this stage have resumed. It is null outside a stage. */
 let starting: Staged[] | null = null;
 
-/** `isAlone` says that no other response can be waiting. A stage of one VU would only cost a turn of the event loop. */
+/** Resumes `work` in the next stage, or at once if `isAlone` says that no other response can be waiting. */
 export function resumeInStage(work: Staged, isAlone = false): void {
   if (isAlone && resuming.length === 0 && !work.isStale) return work.resume();
   if (resuming.push(work) > 1) return;
-  // Node runs the promise continuations that the first callback causes before it runs the second.
+  // Node runs the promise callbacks that `resumeAll` triggers before it calls `startAll`.
   setImmediate(resumeAll);
   setImmediate(startAll);
 }

@@ -18,7 +18,7 @@ export class TagTable {
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
   readonly #sets = new Map<string, TagSet>();
-  /** This counts the links between sets too, because many values may be masked into one set. */
+  /** The number of cached links between tag sets. Links are counted because many values can mask to the same set. */
   #entries = 0;
 
   constructor({ arena, observer }: SessionContext, thresholds: readonly Threshold[], code: string) {
@@ -31,12 +31,12 @@ export class TagTable {
       this.#selected.set(name, (this.#selected.get(name) ?? new Set<string>()).add(value));
   }
 
-  /** True once new values are folded. */
+  /** True once the table is full, after which new tag values are replaced with `__other__`. */
   get isFull(): boolean {
     return this.#entries >= MAX_TAG_SETS;
   }
 
-  /** Counts one more thing to remember. Returns false if even folded sets have filled the table, as made-up names do. */
+  /** Counts a new entry. Returns false beyond twice `MAX_TAG_SETS`, which generated tag names can reach. */
   admits(): boolean {
     return this.#entries++ < 2 * MAX_TAG_SETS;
   }
@@ -46,14 +46,14 @@ export class TagTable {
     return this.#selected.has(name);
   }
 
-  /** Returns true if a threshold selects this metric by more than its scenario, which is all that the arena keeps of some. */
+  /** Returns true if a threshold filters this metric by a tag other than `scenario`, so it must be recorded with all tags. */
   needsAllTags(metric: string): boolean {
     return this.#metricsByAllTags.has(metric);
   }
 
   /**
-   * Returns true for a value that overflow must keep: one that a threshold selects, or the name of a check or group that
-   * stands in the script. Every agent decides this alike, and the script's text bounds the number of such values.
+   * Returns true if a value must never become `__other__`: a threshold selects it, or it is a check or group name that
+   * appears in the script's source. All agents agree on these values, and the script's size bounds their number.
    */
   isReserved(name: string, value: string): boolean {
     if (this.#selected.get(name)?.has(value) === true) return true;
@@ -63,7 +63,7 @@ export class TagTable {
 
   tagOf(name: string, value: string): Tag {
     const isReserved = this.isReserved(name, value);
-    // Credentials stand after a `=` or before a `@`, and most URLs are spared the slower search for them.
+    // Masking is slow, so skip URLs without `=` or `@`, which cannot contain credentials.
     const needsMask = !isReserved && value.includes("://") && (value.includes("=") || value.includes("@"));
     return { name, value: needsMask ? maskUrl(value) : value, isReserved };
   }

@@ -25,7 +25,7 @@ export interface Listener {
   onOutcome(outcome: Outcome): void;
 }
 
-/** Builds the parts of a VU's world that are defined above this folder. */
+/** Creates a VU's built-in modules and globals. It is injected because this folder must not import them. */
 export interface Builtins {
   moduleOf(specifier: string, vu: Vu): Record<string, unknown>;
   addGlobals(vu: Vu): void;
@@ -39,7 +39,7 @@ export class Vu implements VuHost, LoopOwner {
   readonly id: number;
   readonly globals: Record<string, unknown>;
   readonly loop: EventLoop;
-  /** These three are set by `activate`, after the init code. A VU without them can neither send nor record. */
+  /** `activate` sets `scope`, `session` and `tags` after the init code. Until then, the VU cannot send or record. */
   scope: Scope | null = null;
   session: Session | null = null;
   tags: TagSet | null = null;
@@ -90,7 +90,7 @@ export class Vu implements VuHost, LoopOwner {
     return (this.#modules[specifier] = this.#builtins.moduleOf(specifier, this));
   }
 
-  /** Runs the init code. The listener may hear of its end before this method returns. */
+  /** Runs the init code. The listener may be called before this method returns. */
   init(listener: Listener): void {
     this.#listener = listener;
     this.loop.runInit();
@@ -116,7 +116,7 @@ export class Vu implements VuHost, LoopOwner {
     if (this.script.options.freezesEnv) Object.freeze(this.globals.__ENV);
   }
 
-  /** Calls an exported function in a group. The listener may hear of its end before this method returns. */
+  /** Calls an exported function within `group`. The listener may be called before this method returns. */
   run(name: string, argument: unknown, group: string, listener: Listener): void {
     this.#listener = listener;
     if (!this.script.options.noCookiesReset) this.cookies = null;
@@ -154,7 +154,7 @@ export class Vu implements VuHost, LoopOwner {
     this.loop.cancel();
   }
 
-  /** Stops the script, which may be on the stack. Returns the error that unwinds it. */
+  /** Stops the script and reports `outcome`. If the script is on the stack, the caller must throw the returned error. */
   halt(outcome: Outcome): Error {
     this.loop.cancel();
     this.#end(outcome);

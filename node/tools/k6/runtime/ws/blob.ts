@@ -1,4 +1,4 @@
-// The `Blob` of `k6/websockets`. Unlike Node's, it gives its bytes at once, which `send` needs to keep the order.
+// The `Blob` of `k6/websockets`. Unlike Node's, it can be read synchronously, so `send` keeps messages in order.
 
 import type { Vu } from "../vu/vu.ts";
 

@@ -26,12 +26,12 @@ export type LinkEvent =
 
 /** This is k6's timeout for the handshake. */
 const HANDSHAKE_TIMEOUT_MS = 60_000;
-/** A target that answers no ping would otherwise make the list of their times grow for ever. */
+/** Limits the pings that await a pong. Otherwise the map would grow for ever if the target never answers. */
 const MAX_OPEN_PINGS = 1000;
 const MALFORMED = "malformed ws or wss URL";
 
 export class Link implements Caller, Adopter, Waiter {
-  /** This is the response to the handshake. The module that has read it may drop it. */
+  /** The response to the handshake. The caller may set this to null after reading it, to free the memory. */
   exchange: Exchange | null = null;
   /** Once this is true, the link sends and reports nothing. */
   isEnded = false;
@@ -39,7 +39,7 @@ export class Link implements Caller, Adopter, Waiter {
   readonly #onEvent: () => void;
   readonly #startMs = monotonicMs();
   readonly #events: LinkEvent[] = [];
-  /** These writes wait for the lease. */
+  /** Writes that are postponed until the agent's lease, its permission to send load, is valid again. */
   readonly #held: (() => void)[] = [];
   readonly #operation: HandshakeOperation;
   readonly #url: ParsedUrl | null;
@@ -50,7 +50,7 @@ export class Link implements Caller, Adopter, Waiter {
   #pingCount = 0;
   #isPaused = false;
 
-  /** `onEvent` hears that `next` has something, that the held writes are out, or that the link has ended. */
+  /** `onEvent` is called when an event is queued for `next`, when postponed writes are sent, and when the link ends. */
   constructor(vu: Vu, url: string, tags: TagSet, onEvent: () => void) {
     this.#vu = vu;
     this.#onEvent = onEvent;
@@ -163,7 +163,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#settle({ type: "refused", error: isAnswered ? "websocket: bad handshake" : failureOf(exchange!).message });
   }
 
-  /** Only a refusal by the allow-list cuts a script's iteration short. */
+  /** For scripts, the session only calls this when the allow-list refused the request, so `refusal` is always set. */
   onCutShort(_endMs: number, _isRefused: boolean, refusal?: Exchange): void {
     this.isEnded = true;
     this.#vu.halt({ kind: "refused", text: this.#vu.scope!.recordRefusal(this.#url!.origin, refusal!) });
@@ -186,7 +186,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.push({ type: "closed", closure });
   }
 
-  /** A script that tries again and again what fails at once would otherwise never let the thread do anything else. */
+  /** Reports the handshake's result asynchronously, or a loop that retries instant failures would block the thread. */
   #settle(event: LinkEvent): void {
     this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
     this.#observe("ws_connecting", monotonicMs() - this.#startMs);
@@ -203,7 +203,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#vu.session!.context.gate.wait(this);
   }
 
-  /** A script may send before it has seen that the server closed. That message goes nowhere, but k6 counts it. */
+  /** A message sent after the server has closed is dropped, but still counted, as in k6. */
   #send(payload: string | Uint8Array): void {
     this.count("ws_msgs_sent");
     if (this.#connection!.state !== "open") return;
@@ -230,7 +230,7 @@ export class Link implements Caller, Adopter, Waiter {
   }
 }
 
-/** Returns the URL with the scheme of HTTP, or null if k6 would refuse it. */
+/** Parses a ws: or wss: URL as its http: or https: equivalent. Returns null if k6 would reject it. */
 function urlOf(text: string): ParsedUrl | null {
   if (!/^wss?:\/\//i.test(text)) return null;
   try {

@@ -42,7 +42,7 @@ export class HandshakeOperation extends Operation {
     this.series.traffic(bytesSent, bytesReceived);
   }
 
-  /** Lists a connection that broke, or that could not even be tried, among the failures. */
+  /** Records a failure for a connection that broke or that could not be attempted. */
   recordLoss({ kind, reason }: ErrorDetail): void {
     this.failures.unsent(kind, reason);
   }

@@ -61,7 +61,7 @@ class Socket {
     this.#callHandler = inContext(vu, (handler: Listener, event: object) => handler(event));
     vu.loop.hold();
     this.#link.open(params, [protocols ?? []].flat().map(String));
-    // As in k6, a method still works when it is passed on without its socket.
+    // Bind the methods, because in k6 they still work when they are detached from their socket.
     for (const name of ["send", "ping", "close", "addEventListener"] as const)
       Object.defineProperty(this, name, { value: this[name].bind(this), writable: true, configurable: true });
   }
@@ -126,7 +126,7 @@ class Socket {
     if (this.#state !== STATES.OPEN || this.#link.isEnded) throw new Error("InvalidStateError");
   }
 
-  /** Each listener has a turn of the thread to itself, so the promises that it settles continue before the next. */
+  /** Runs the next listener in a separate event loop tick, so its promise callbacks run before the following listener. */
   #dispatchSoon(): void {
     if (this.#isDispatching || (this.#calls.length === 0 && !this.#link.hasEvents)) return;
     this.#isDispatching = true;

@@ -49,7 +49,7 @@ class SocketLoop {
 
   *run(params: SocketParams, setUp: Handler): Steps {
     const link = this.#link;
-    // The error is made now, because only now does the stack show the script's line.
+    // Create the error before waiting, so that its stack trace includes the calling line of the script.
     const thrown = this.#vu.script.options.throws ? new Error() : null;
     link.open(params, []);
     yield this.#wait();
@@ -98,7 +98,7 @@ class SocketLoop {
 
   *#onClosed(closure: Closure): Steps<void> {
     const { code, reason, error } = closure;
-    // After a reset or an invalid frame, k6 closes as if the script had, and reports that it could not say so.
+    // After a reset or an invalid frame, k6 emits an error for its failed close frame, then closes with 1001.
     if (error !== null && error !== CLOSED_ABRUPTLY) {
       yield* this.#emit("error", errorOf(error.kind === "protocol" ? CLOSE_SENT : error.reason));
       return yield* this.#close(CODES.GOING_AWAY);
@@ -153,7 +153,7 @@ class SocketLoop {
     const link = this.#link;
     let dueMs = performance.now() + delayMs;
     const run = (): unknown => {
-      // As with Go's ticker, the ticks keep their rhythm, and those that a slow handler has missed are dropped.
+      // Like Go's ticker, keep a fixed schedule and skip the ticks that a slow handler has missed.
       dueMs += delayMs * Math.max(1, Math.ceil((performance.now() - dueMs) / delayMs));
       if (name === "setInterval") arm();
       return task();
